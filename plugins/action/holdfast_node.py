@@ -197,7 +197,7 @@ def _seal_key(loader: t.Any, path: str) -> str:
     except OSError as exc:
         raise RaftError(f"{path}, the key with which the servers unseal themselves, cannot be read: {exc}. Nothing was changed") from None
     if "://" not in key and not seal_key_in(key.encode()):
-        raise RaftError(f"{path} must have its key as text, such as openssl rand -hex 32 prints it. Nothing was changed")
+        raise RaftError(f"{path} must have its seal key as text, such as the output of openssl rand -hex 32. Nothing was changed")
     return key
 
 
@@ -222,6 +222,6 @@ def _check_certificate(options: Values, contents: dict[str, str]) -> None:
 
 
 def _digest(arguments: Values) -> str:
-    """Return a digest of the arguments, to recognize a later task of this run that requests the same configuration."""
+    """Return a hash of the holdfast_node arguments, to recognize a later task of this run that requests the same configuration."""
     text = json.dumps({name: value for name, value in arguments.items() if name not in ("state", "restart")}, sort_keys=True, default=str)
     return hmac.new(SALT, text.encode(), hashlib.sha256).hexdigest()

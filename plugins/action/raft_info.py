@@ -31,7 +31,9 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             self._task.args = with_api_defaults(self._task.action.rpartition(".")[2], self._task.args, api)
             if not self._task.delegate_to:
                 if self._task.async_val:
-                    raise AnsibleActionFail("with holdfast_api this runs on the controller, where async has no use: set delegate_to")
+                    raise AnsibleActionFail(
+                        "with holdfast_api this module runs on the controller, where async has no use: remove async, or set delegate_to"
+                    )
                 values = use_controller(self, values)
         if self._connection.transport.rpartition(".")[2] == "local":
             self._task.args = with_decrypted_files(self._loader, self._task.args)

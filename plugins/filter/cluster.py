@@ -32,7 +32,10 @@ def conflicts(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str]) -> list[s
 
 
 def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.Sequence[str]) -> list[dict[str, t.Any]]:
-    """Return `members` for raft_preflight, with what the role found on the hosts that take part in the run (`present`)."""
+    """Describe each of `hosts` as input for raft_preflight, from its inventory variables.
+
+    For the hosts that take part in the run (`present`), the description includes the state that the role found on them.
+    """
     return [inventory_hosts.preflight_host(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
 
 

@@ -245,7 +245,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         for name, host in hosts.items():
             there, here = (str(found["holdfast_node_api_addr"]) for found in (others[name].vars if name in others else host, host))
             if there != here:
-                raise AnsibleParserError(f"there are two hosts {name}, one at {there} and one at {here}: {way}")
+                raise AnsibleParserError(f"two clusters in the inventory have a host named {name}, one at {there} and one at {here}: {way}")
         group = self.inventory.add_group(self.get_option("group"))  # Ansible may sanitise the name.
         if any(name not in hosts and name in others for name in self.inventory.groups[group].host_names):
             self.display.warning(

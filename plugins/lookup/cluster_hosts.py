@@ -86,10 +86,10 @@ def outdated(version: str, needed: str) -> str:
 
 
 def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, lock: bool | None) -> str:
-    """Return a host pattern for the hosts under `key` in the group's newest plan.
+    """Return an Ansible host pattern for the hosts that the playbook's plan (holdfast_plan) lists under `key`.
 
-    An unreachable host may still hold an older plan. If a condition, `--tags` or `--start-at-task` skipped the planning task, the pattern
-    matches no host.
+    The newest plan in the group is used. An unreachable host may still hold an older plan. If a condition, `--tags` or `--start-at-task`
+    skipped the planning task, the pattern matches no host.
     """
     plans = [found for found in (hostvars[host].get("holdfast_plan") for host in group) if found]
     begin = context.CLIARGS.get("start_at_task")

@@ -99,6 +99,7 @@ def check_unchanged(wanted: t.Sequence[Device], enabled: t.Mapping[str, t.Any], 
         if not device.is_like(known) or (exactly and not identical):
             way = "Give the new one another path" if exactly else "Disable it first, or give the new one another path"
             raise RaftError(
-                f"there is an audit device {device.path}/ with another type or other options{' or description' * exactly}, and none can "
+                f"there is an audit device {device.path}/ with another type or other options{' or description' * exactly}, "
+                "and an enabled device cannot "
                 f"be changed. {way}. Nothing was changed"
             )

@@ -166,9 +166,10 @@ def from_environment(module: AnsibleModule) -> str:
 
 
 def awaited(module: AnsibleModule) -> str:
-    """Return the path in `shares_file` if that file is missing in check mode, where raft_bootstrap has not really created it.
+    """Return the path in `shares_file` if this is check mode and that file does not exist, or else "".
 
-    Returns "" otherwise, and also if the unseal keys or the token have another source.
+    An earlier raft_bootstrap task would have created it in a real run. The result is also "" if the unseal keys or the token come from
+    another source.
     """
     params = module.params
     path = params["shares_file"]
@@ -208,7 +209,7 @@ def shares_of(module: AnsibleModule) -> list[str]:
     if source and not all(map(share_bytes, found)):  # masking ordinary words would make messages unreadable
         place = f", in line {line}" if (line := damaged_line(content)) else ""
         raise KeyStoreError(
-            f"{source} gives unseal keys that are encrypted or damaged{place}: each is a word in hexadecimal or base64, one a line or "
+            f"{source} gives unseal keys that are encrypted or damaged{place}: each must be in hexadecimal or base64, one per line or "
             "as operator init prints them"
         )
     module.no_log_values.update(found)
@@ -238,7 +239,10 @@ def warn(module: AnsibleModule, text: str) -> None:
 
 
 def changes(before: t.Mapping[str, t.Any], after: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
-    """Return `changed` and `diff` for a module's result. The states are mappings, because Ansible cannot diff lists."""
+    """Return `changed` and `diff` for a module's result, from the states `before` and `after`.
+
+    Ansible cannot diff lists, so both are mappings.
+    """
     return {"changed": before != after, "diff": {"before": before, "after": after}}
 
 
@@ -267,4 +271,4 @@ def run(module: AnsibleModule, action: t.Callable[[AnsibleModule], dict[str, t.A
         module.fail_json(msg=str(exc), **exc.details)
     else:
         module.exit_json(**result)
-    raise AssertionError("exit_json and fail_json end the process")
+    raise AssertionError("this line cannot be reached, because exit_json and fail_json end the process")

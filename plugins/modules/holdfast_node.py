@@ -454,7 +454,7 @@ TABLE = {"type": "dict", "default": {}}
 
 
 def text(default: str, *choices: str, kind: str = "str") -> dict[str, t.Any]:
-    """Return the spec of an option that has a default and, optionally, choices."""
+    """Return the Ansible argument spec of a module option with this default and, optionally, a list of allowed values."""
     return {"type": kind, "default": default, **({"choices": list(choices)} if choices else {})}
 
 

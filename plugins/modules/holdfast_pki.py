@@ -143,7 +143,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x
 
 
 def files_to_remove(directory: str, servers: t.Sequence[str]) -> list[str]:
-    """Return the files to remove: those of `servers`, plus the CA and client files if no other server remains."""
+    """Return the certificate and key files to remove: those of `servers`, plus the CA's and the clients' if no server remains."""
     found = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
     stems = {name: os.path.splitext(name)[0] for name in found if name.endswith((".pem", ".key"))}
     shared = {stem for stem in stems.values() if stem in ("ca", "ca-next") or stem.startswith("client-")}
@@ -152,7 +152,10 @@ def files_to_remove(directory: str, servers: t.Sequence[str]) -> list[str]:
 
 
 def owns_files(directory: str, server: dict[str, t.Any]) -> bool:
-    """Return whether the files named after `server` belong to it. Hosts in two inventories may have the same name."""
+    """Return whether the certificate and key files named after `server` are really its own, judging by the names in the certificate.
+
+    Hosts in two inventories may have the same name.
+    """
     certificate = pki_certificate.load_certificate(os.path.join(directory, f"{server.get('host')}.pem"))
     names = pki_certificate.normal_names([str(name) for name in (server.get("names") or [])[:1]])
     return certificate is None or not names or names[0] in pki_certificate.describe(certificate)["names"]

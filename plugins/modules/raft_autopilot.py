@@ -93,7 +93,7 @@ MIN_DEAD_THRESHOLD_S = 60  # seconds
 
 
 def differing(asked: dict[str, object], stored: dict[str, object]) -> dict[str, object]:
-    """Return the requested values that differ from the stored ones."""
+    """Return the requested autopilot settings whose values differ from those that the cluster has stored."""
     return {
         name: value
         for name, value in asked.items()
@@ -102,7 +102,7 @@ def differing(asked: dict[str, object], stored: dict[str, object]) -> dict[str, 
 
 
 def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
-    """Return the settings that were given. Raises RaftError for a value that the server would treat as not set."""
+    """Return the autopilot settings that the task gives. Raises RaftError for 0 or less where the server would ignore that value."""
     asked = {name: params[name] for name in ("cleanup_dead_servers", *DURATIONS, *NUMBERS) if params[name] is not None}
     for name in (*DURATIONS, *NUMBERS):
         if name in asked and seconds(asked[name]) <= 0 and not (holdfast and (name, asked[name]) == ("min_quorum", 0)):
@@ -111,7 +111,7 @@ def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
 
 
 def check(configuration: dict[str, object]) -> None:
-    """Raise RaftError for a configuration that every server would reject."""
+    """Raise RaftError if autopilot's `cleanup_dead_servers` is on with a quorum or contact threshold so low that servers reject it."""
     if not configuration.get("cleanup_dead_servers"):
         return
     if int(str(configuration.get("min_quorum") or 0)) < LOWEST_MIN_QUORUM:
@@ -136,7 +136,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         after = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
         missed = differing(todo, after)
         if missed:
-            raise RaftError(f"{leader.url} accepted the configuration but did not change {', '.join(sorted(missed))}")
+            raise RaftError(f"{leader.url} accepted the autopilot configuration but did not change {', '.join(sorted(missed))}")
     return {**_module.changes(before, after), "configuration": after}
 
 

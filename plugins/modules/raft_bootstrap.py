@@ -266,9 +266,9 @@ def _after_init(
 
 
 def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
-    """Record the servers' addresses as the owners of the key file.
+    """Record next to the key file that its unseal keys belong to the servers of this task.
 
-    This happens only if the keys are `proven` to be theirs, or if one of the servers is already recorded as an owner.
+    This happens only if the keys are `proven` to be theirs, or if one of these servers is already recorded there.
     """
     urls = [url.rstrip("/") for url in dict.fromkeys([params["url"], *params["peers"]])]
     if isinstance(key_store, FileKeyStore) and (proven or set(urls) & set(key_store.servers())):

@@ -135,7 +135,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     role = ABSENT if params["state"] == "absent" else params["role"]
     if params["dr_operation_token"] and role != ABSENT:
-        raise RaftError("dr_operation_token belongs to a removal: give it with state=absent only")
+        raise RaftError("dr_operation_token is used only to remove a server: give it with state=absent only")
     removal = {"dr_operation_token": params["dr_operation_token"]} if params["dr_operation_token"] else {}
     outcome = reconcile(
         _module.cluster_of(module),

@@ -178,7 +178,7 @@ def _seal_each_leader(left: list[str], settings: Settings) -> tuple[list[str], R
 
 
 def _still_led(left: list[str], settings: Settings) -> RaftError | None:
-    """Return an error if the unsealed standbys `left` still have a leader, which the task was not asked to seal. Otherwise return None."""
+    """Return an error if the standbys `left` could not be sealed because their leader is a server outside this task, or else None."""
     with contextlib.suppress(Unreachable):
         if left:
             return RaftError(f"{', '.join(left)}: only its leader can be sealed over the API, {Cluster(left, settings).leader().url}")

@@ -119,7 +119,8 @@ def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
         if not behind:
             raise
         raise RaftError(
-            f"the CA rotation of the cluster port waits for {', '.join(behind)}. It continues automatically when every server is back, "
+            f"the CA rotation of the cluster port waits for {', '.join(behind)} to get the new CA and certificate. "
+            "It continues automatically when every server is back, "
             "and both CAs are trusted until then"
         ) from exc
 

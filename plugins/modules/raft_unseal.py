@@ -150,7 +150,10 @@ class Unsealing:
         self._failed = threading.Event()  # set when one server has failed permanently, to stop waiting for the others
 
     def predict(self) -> list[Node]:
-        """Return the state of the servers that are not ignored. Raises RaftError if one of them could not be unsealed."""
+        """Return the status of the task's servers for check mode, without sending any keys.
+
+        Raises RaftError if one could not be unsealed.
+        """
         nodes = [node for node in read_nodes(self.urls, self.settings) if not self._left_out(node)]
         for node in nodes:
             self._check(node)
@@ -172,7 +175,7 @@ class Unsealing:
         return False
 
     def open(self) -> list[Server]:
-        """Submit the keys to every server, wait until all are unsealed, and return the servers that are not ignored.
+        """Submit the unseal keys to every server, wait until all are unsealed, and return those that the task does not skip.
 
         Raises the error of the first server that cannot be unsealed, or TimedOut with a list of the servers that are still sealed.
         """
@@ -221,7 +224,10 @@ class Unsealing:
         return server
 
     def _advance(self, server: Server) -> Node:
-        """Poll the server, submit the keys if that is still to do, and return its state. Raises RaftError if retrying cannot help."""
+        """Query one server's seal status, submit the unseal keys unless that was already done, and return its new status.
+
+        Raises RaftError if retrying cannot help.
+        """
         client = Client(server.url, within(self.settings, self.waiter))
         server.now = node = try_node(client)
         if node.untrusted and not self._left_out(node):
@@ -247,7 +253,10 @@ class Unsealing:
         return server.now
 
     def _takes_recovery_keys(self, node: Node) -> bool:
-        """Return whether to submit the recovery keys to this server. holdfast never waits for them after a seal migration."""
+        """Return whether to submit recovery keys to this auto-unseal server, as the option `recovery_keys` asks.
+
+        OpenBao and Vault may wait for them after a seal migration, but holdfast never does.
+        """
         wanted = self.module.params["recovery_keys"] and len(self.shares) >= max(node.threshold, 1)
         return bool(wanted) and opens_by_restart(node) and node.product != HOLDFAST.name
 
@@ -263,7 +272,7 @@ class Unsealing:
     def _lacks(self, node: Node) -> str:
         """Return a message about why the server is still sealed, or "" if there is nothing to wait for.
 
-        With `partial`, a server that only lacks other key holders' keys is not waited for.
+        With the option `partial`, the result is also "" for a server that has accepted some keys and needs more from other key holders.
         """
         if not node.sealed or (self.partial and node.reachable and 0 < node.progress < node.threshold):
             return ""
@@ -285,7 +294,7 @@ def _needs_restart(nodes: list[Node]) -> str:
 
 
 def _stuck(server: Server) -> bool:
-    """Return whether an auto-unseal server has used up the time that it is given to unseal itself."""
+    """Return whether a server with auto-unseal has had more than AUTO_UNSEAL_TIMEOUT_S seconds to unseal itself."""
     return server.now is not None and opens_by_restart(server.now) and time.monotonic() - server.seen > AUTO_UNSEAL_TIMEOUT_S
 
 

@@ -44,7 +44,7 @@ def _name(cluster: str) -> str:
 
 
 def holder(cluster: str) -> str:
-    """Return an ID for the holder of the cluster's lock, made of this machine or container and the lock's name."""
+    """Return an ID for this run as the holder of the cluster's lock, made of its machine or container and the name of the lock."""
     with contextlib.suppress(OSError):
         return f"{socket.gethostname()}-{os.stat('/proc/self/ns/net').st_ino}-{_name(cluster)[:16]}"
     return f"{socket.gethostname()}-{_name(cluster)[:16]}"

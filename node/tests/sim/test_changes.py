@@ -112,7 +112,9 @@ def test_a_new_entry_type_waits_until_every_member_supports_it() -> None:
     assert stage.until(stage.agreed, 5)
     leader = stage.leader
     note = bytes([NOTE]) + b"note"
-    with pytest.raises(RefusedError, match=f"needs format {NEWER}, and the data of the cluster are in format 2"):
+    with pytest.raises(
+        RefusedError, match=f"needs format {NEWER} of the stored data, and the cluster still uses format 2"
+    ):
         leader.raft.propose(note, lambda _result, _reason: None)
 
     for name in stage.names:

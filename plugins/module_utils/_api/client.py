@@ -75,7 +75,10 @@ class Settings:
         return not any(f"{url}/".lower().startswith(f"{address.rstrip('/')}/".lower()) for address in self.given)
 
     def reading(self, url: str) -> Settings:
-        """Return the settings for a request to `url` that needs no token. The token is dropped if `url` is an unapproved HTTP address."""
+        """Return the connection settings for a request to `url` that needs no token.
+
+        The token is left out if `url` uses plain HTTP and tokens must not be sent there (see `refuses`).
+        """
         return dataclasses.replace(self, token=None, given=(url,)) if self.refuses(url) else self
 
 

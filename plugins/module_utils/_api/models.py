@@ -91,7 +91,7 @@ class ClusterView:
 
     @property
     def behind(self) -> str:
-        """Return a message that names the voters that respond but do not receive the log, or "" if there are none."""
+        """Return a message that names the voters that respond but do not receive the leader's Raft log entries, or "" if there are none."""
         names = ", ".join(server.node_id for server in self.voters if server.behind)
         return f"{names} responds but does not receive the Raft log: check that the leader can reach its cluster address" if names else ""
 
@@ -120,7 +120,7 @@ class ClusterView:
         return self.get(node_id)
 
     def without(self, node_id: str) -> ClusterView:
-        """Return a copy of the view without `node_id`."""
+        """Return a copy of the cluster's membership without the server `node_id`."""
         return dataclasses.replace(self, servers=tuple(s for s in self.servers if s.node_id != node_id))
 
     def having(self, server: Server) -> ClusterView:

@@ -255,7 +255,7 @@ class Cluster:
         return view
 
     def _still_led(self, view: ClusterView) -> bool:
-        """Return whether the cached leader is also the leader in `view`."""
+        """Return whether the server that this client remembers as the leader is still the leader in the membership `view`."""
         shown = view.leader.api_address.rstrip("/") if view.leader else ""
         return bool(shown) and self._leader is not None and shown == self._leader.address
 

@@ -29,9 +29,9 @@ def for_each(servers: t.Sequence[T], work: t.Callable[[T], U]) -> list[U]:
 
 
 def within(settings: Settings, waiter: Waiter) -> Settings:
-    """Return `settings` with the request timeout reduced to the time that `waiter` has left.
+    """Return the connection `settings` with the request timeout reduced to the time left until the deadline of `waiter`.
 
-    A waiter with a zero timeout polls only once, so that request keeps the normal timeout.
+    If `waiter` has a timeout of zero, it makes only one request, which keeps the normal timeout.
     """
     if not waiter.timeout:
         return settings

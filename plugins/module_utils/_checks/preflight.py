@@ -76,7 +76,7 @@ class Work:
         return [] if leave_sealed else list(dict.fromkeys([*self.restarting, *self.sealed, *self.joining]))
 
     def described(self, leave_sealed: bool) -> str:
-        """Describe the hosts that need unseal keys, grouped by the reason."""
+        """Return a text that lists the hosts that need unseal keys by reason, such as "n1 to be restarted; n2 to join"."""
         parts = [("to be restarted", self.restarting), ("sealed or stopped", self.sealed), ("to join", self.joining)]
         wanted = self.needing_shares(leave_sealed)
         named = [(words, [host.host for host in hosts if host in wanted]) for words, hosts in parts]
@@ -98,7 +98,8 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
         silent = [host.host for host in hosts if not host.present and (no_ca or (host.url in nodes and not nodes[host.url].reachable))]
         if present and silent:
             raise Refused(
-                f"{', '.join(silent)} of the group do not respond and take no part in this run, so they may have a cluster already; "
+                f"{', '.join(silent)} of the inventory group do not respond and take no part in this run, "
+                "so it is not known whether they have a cluster already; "
                 f"{UNCHANGED}. The first build needs all hosts: run it without --limit, and take hosts that are lost out of the group"
             )
         return Work(False, fresh=tuple(host for host in present if host.restart))
@@ -130,7 +131,7 @@ def seal_type(nodes: t.Iterable[Node]) -> str:
 
 
 def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host]) -> bool:
-    """Return whether `host` is among the `outdated` hosts, which need a restart, and is unreachable at its inventory address."""
+    """Return whether `host` both needs a restart (is in `outdated`) and does not respond at its inventory address."""
     node = nodes.get(host.url)
     return host in outdated and node is not None and not node.reachable
 
@@ -297,7 +298,7 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], obser
 
 
 def with_member_ids(hosts: t.Sequence[Host], work: Work, observed: ClusterObservation) -> tuple[list[Host], Work]:
-    """Return `hosts` and `work` with each node ID replaced by that of the member at the host's address."""
+    """Return `hosts` and `work` with the inventory's node IDs replaced by those that the cluster has for the same API addresses."""
     named = {host: dataclasses.replace(host, node_id=name_of(observed.view, host.node_id, host.url)) for host in hosts}
     restarting, sealed, joining, fresh = (
         tuple(named[host] for host in part) for part in (work.restarting, work.sealed, work.joining, work.fresh)
@@ -320,7 +321,7 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObserva
                 if moved
                 else "Bring the other servers back first, and run again"
             )
-            raise Refused(f"{host.host} has a pending change: {exc}; {UNCHANGED}. {way_out}") from None
+            raise Refused(f"{host.host} has a pending change that needs a restart: {exc}; {UNCHANGED}. {way_out}") from None
 
 
 def leader_last(hosts: t.Sequence[Host], observed: ClusterObservation) -> list[Host]:
@@ -362,7 +363,7 @@ def _counted(view: ClusterView) -> ClusterView:
 
 
 def _named(work: Work) -> str:
-    """Return the names of the hosts that need a token, separated by commas."""
+    """Return the names of the hosts to restart or join, separated by commas. Those steps need a token."""
     return ", ".join(host.host for host in dict.fromkeys([*work.restarting, *work.joining]))
 
 

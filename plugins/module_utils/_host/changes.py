@@ -52,7 +52,7 @@ class Changes:
             del self.done[noted:]
 
     def preview(self, action: t.Callable[[], t.Any]) -> None:
-        """Collect the diff of `action` in a dry run, without recording its changes separately. Does nothing in a real run."""
+        """In check mode, call `action` only to collect its file diffs, without listing its changes. Otherwise do nothing."""
         if self.dry:
             noted = len(self.done)
             action()
@@ -136,7 +136,7 @@ def _fits(path: str, owner: Owner) -> bool:
 
 
 def _ids(owner: Owner) -> tuple[int, int] | None:
-    """Return the UID and GID, or None if they should not change or do not exist yet (in a dry run)."""
+    """Return the UID and GID of a file's desired `owner`, or None if it names no user or the account does not exist yet."""
     try:
         user = pwd.getpwnam(owner.user or "root")
         return (user.pw_uid, grp.getgrnam(owner.group).gr_gid if owner.group else user.pw_gid) if owner.user else None
@@ -170,7 +170,7 @@ def keep(place: str, files: t.Iterable[str]) -> None:
 
 
 def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
-    """Replace the content of the backup of `file` in the directory `place` with the result of `edit`."""
+    """Edit the backup copy of `file` in the directory `place`, replacing its content with `edit(content)`."""
     name = json.loads(text_of(os.path.join(place, LIST)))[file]
     before = text_of(os.path.join(place, name)) if name else ""
     if (after := edit(before)) != before:

@@ -40,7 +40,10 @@ NAMED = {
 
 
 def named(options: Options, kind: Product) -> dict[str, t.Any]:
-    """Return the options with the default directories and account renamed for the product `kind`, as in /etc/openbao for /etc/holdfast."""
+    """Return the holdfast_node options with "holdfast" in default directories and account names replaced by the product `kind`.
+
+    For OpenBao, for example, /etc/holdfast becomes /etc/openbao.
+    """
     own = {name: value.replace("holdfast", kind.word) for name, value in NAMED.items() if options[name] == value}
     return {**options, **own}
 
@@ -86,12 +89,12 @@ class InstancePaths:
 
     @property
     def owed(self) -> str:
-        """Return the path of the marker file that exists while a reload is pending."""
+        """Return the path of the marker file that exists while the server still has to reload its changed files."""
         return f"{self.config}/reload"
 
     @property
     def kept(self) -> str:
-        """Return the directory that holds the previous files, for a rollback."""
+        """Return the directory that holds copies of the server's previous configuration files, for a rollback."""
         return f"{self.config}/previous"
 
     @property
@@ -132,9 +135,10 @@ def joins(options: Options, paths: InstancePaths) -> list[dict[str, t.Any]]:
 
 
 def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
-    """Return the options without the settings that a running node can reload.
+    """Return the holdfast_node options without the settings that a running server can reload.
 
-    `seal` and `audit` are removed too, because they are hashed separately as secrets.
+    The rest is hashed to detect whether a restart is needed. `seal` and `audit` are removed too, because they are hashed separately as
+    secrets.
     """
     kept = {
         table: {name: value for name, value in options[table].items() if name not in kind.reloaded}

@@ -60,7 +60,7 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
 
 
 def others(paths: InstancePaths, unit: str) -> str:
-    """Return a message if the node's unit name or one of its directories belongs to something else, or ""."""
+    """Return an error message if another program or server already uses this server's systemd unit name or directories, or ""."""
     return _other_unit(text_of(unit), paths) or _other_directory(paths)
 
 
@@ -81,7 +81,10 @@ def _other_unit(text: str, paths: InstancePaths) -> str:
 
 
 def _other_directory(paths: InstancePaths) -> str:
-    """Return a message if another product uses one of the node's directories, or "". For a new node, their parents count too."""
+    """Return an error message if another product has its data or configuration in this server's directories, or "".
+
+    For a server that is not installed yet, the parent directories are checked too.
+    """
     above = not os.path.exists(paths.configuration)
     for directory in (paths.data, os.path.dirname(paths.data))[: 1 + above]:
         for name in DATA if above or paths.kind == HOLDFAST else ():
@@ -113,9 +116,9 @@ def holder_of(listen: str, pid: int, configuration: str) -> str:
 
 
 def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
-    """Return whether a socket with no visible process is the node's, judging by its UID and address.
+    """Return whether a listening socket whose process is unknown is probably this server's own, judging by its UID and address.
 
-    Only root can see the node's open files.
+    Only root can see which sockets the server has open.
     """
     owner = re.search(r"^Uid:\s+(\d+)", text_of(f"/proc/{pid}/status"), re.MULTILINE)
     own = [place for name in ("address", "cluster_address") for place in resolved(setting(configuration, name))]

@@ -74,7 +74,7 @@ class Program:
             os.makedirs(f"{home}/{directory}")
         program = f"{home}/bin/{self._kind.program}"
         if read(archive, program).digest != self._release.digest:
-            raise RaftError(f"{archive} has changed since the controller has read it: run again")
+            raise RaftError(f"{archive} has changed since the controller inspected this release file: run again")
         os.chmod(program, 0o755)
         with open(program, "rb") as written:
             os.fsync(written.fileno())

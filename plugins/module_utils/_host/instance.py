@@ -125,7 +125,7 @@ class Node:
         return {**found, "restart": bool(outdated and not restarted), "version": os.path.basename(start.home)}
 
     def _seal(self, configuration: str) -> blocks.HostSeal:
-        """Describe the host's current seal and the seal in the new configuration."""
+        """Return the seal blocks of this server's current configuration and of the new `configuration`, without their secrets."""
         variables = config.variables(self.options)
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
@@ -167,7 +167,8 @@ class Node:
         left = [] if self.changes.dry else _processes(f"-config={paths.configuration}")
         if left:
             raise Refused(
-                f"the node still runs (PID {left[0]}), and not under {'systemd' if self._systemd else 'the supervisor'}; its data were not "
+                f"the node still runs (PID {left[0]}), but was not started by {'systemd' if self._systemd else 'the supervisor'}; "
+                "its data were not "
                 "removed. Set holdfast_node_service_manager to the manager that runs it, or stop it"
             )
         # Remove the configuration last. If a removal fails, the next run needs it to identify the server.
@@ -208,7 +209,10 @@ class Node:
         return access_error(self.options, self.paths, home, interpreter, self._systemd)
 
     def _wanted(self) -> tuple[Start, dict[str, str]]:
-        """Return the desired start parameters, and the content of each file by path."""
+        """Return the parameters with which the server should be started, and the desired content of its files by path.
+
+        These are the configuration, the environment file and, with systemd, the unit.
+        """
         options, paths = self.options, self.paths
         package = options["_given"]
         self._server: Server = Holdfast(self._module) if self.kind == HOLDFAST else Program(self._module, self.prefix)
@@ -256,7 +260,10 @@ class Node:
         self._server.install(archive, home)
 
     def _owner(self, mode: int) -> Owner:
-        """Return the ownership for a file that the server reads. A server with its own account cannot modify it."""
+        """Return the owner, group and mode for a file that the server only reads.
+
+        If the server has its own account, root owns the file.
+        """
         if not self.options["create_user"]:
             return Owner(None, None, mode & 0o700)
         return Owner("root", self._group(), mode)
@@ -327,7 +334,7 @@ class Node:
         return f"{config.NEEDRESTART[-1]}/{self.kind.word}.conf"
 
     def _has_account(self, directory: str) -> bool:
-        """Return whether `directory` is owned by the node's account and that account is not root."""
+        """Return whether `directory` belongs to the server's own operating system account. Return False if that is root or missing."""
         try:
             account = pwd.getpwnam(self.options["user"]).pw_uid if self.options["create_user"] else 0
         except KeyError:
@@ -356,7 +363,7 @@ class Node:
         shutil.rmtree(paths.kept)  # there was no restart, so there is nothing to roll back
 
     def _serves_old_certificate(self) -> bool:
-        """Return whether the listener presents a different certificate from the desired one, as after an interrupted run."""
+        """Return whether the running server presents a TLS certificate other than the desired one, as after an interrupted run."""
         wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
         return bool(wanted) and facts.served(config.Addresses.of(self.options).listen) not in ("", wanted)
 

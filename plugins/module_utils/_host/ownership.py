@@ -48,7 +48,9 @@ def check_kind(options: Options, wanted: Product) -> None:
 
 
 def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
-    """Yield the product, cluster name and paths of each server that holdfast_node installed under this instance name."""
+    """Yield the product, cluster name and paths of each server that holdfast_node installed on this host under the options' instance
+    name.
+    """
     for kind in KINDS.values():
         paths = InstancePaths.of(named(options, kind), kind)
         text = text_of(paths.configuration)

@@ -169,7 +169,7 @@ def _missing(own: ControllerCa) -> str:
 
 
 def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
-    """Return a message if the host's files come from a different CA than the controller's, or ""."""
+    """Return an error message if the host's CA or certificate does not match the CA on the Ansible controller, or ""."""
     authorities = _authorities(_read(own.cert))
     trusted = {_fingerprint(authority): authority for authority in authorities}
     if own.key:  # the run signs with the key, whatever the certificate file says

@@ -69,15 +69,23 @@ class Rotation:
         if not os.path.exists(self._next):
             if len(trusted) > 1:
                 return []
-            raise RaftError("there is no next CA yet: make it first, with holdfast_rotate=ca_begin, and give ca.pem to all clients")
+            raise RaftError(
+                "there is no next CA to switch to: make it first, with holdfast_rotate=ca_begin, and give ca.pem to all clients"
+            )
         following = self._read(self._next)[0]
         if following not in trusted:
-            raise RaftError("the next CA is not trusted yet: run holdfast_rotate=ca_begin again, and give ca.pem to all clients")
+            raise RaftError(
+                "the next CA is not trusted yet, because it is missing from ca.pem: "
+                "run holdfast_rotate=ca_begin again, and give ca.pem to all clients"
+            )
         self._do(lambda: self._take_over(following, trusted))
         return ["the next CA signs from now on"]
 
     def _take_over(self, following: t.Any, trusted: list[t.Any]) -> None:
-        """Make `following` the signing CA. The next CA's files are deleted last, so that an interrupted switch can be repeated."""
+        """Make the new CA `following` the one that signs certificates, by putting it first in ca.pem and its key into ca.key.
+
+        Its own files are deleted last, so that an interrupted switch can be repeated.
+        """
         certificate.write(self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644)
         with open(self._next_key, "rb") as stream:
             certificate.write(self._key, stream.read(), 0o600)

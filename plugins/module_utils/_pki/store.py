@@ -48,7 +48,9 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
     found = [("ca", wanted("ca", params["ca_common_name"]))]
     for server in params["servers"]:
         if not server.get("host") or not server.get("names"):
-            raise RaftError("each entry of servers needs host (the file name) and names (the subject alternative names)")
+            raise RaftError(
+                "each entry of the option servers needs host (the certificate's file name) and names (the subject alternative names)"
+            )
         if RESERVED.fullmatch(str(server["host"])):
             raise RaftError(
                 f"a host cannot be called {server['host']}, because that file name is reserved for the CA or a client, or is invalid"
@@ -58,7 +60,7 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
     files = [name for name, _wanted in found]
     twice = sorted({name for name in files if files.count(name) > 1})
     if twice:
-        raise RaftError(f"two certificates would be in one file: {', '.join(twice)}")
+        raise RaftError(f"two certificates would be in one file, because they have the same name: {', '.join(twice)}")
     return found
 
 
@@ -117,7 +119,10 @@ def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
 def _outdated(
     place: pki_certificate.CertificatePaths, wanted: pki_certificate.CertificateSpec, days: int | None, now: datetime.datetime
 ) -> str:
-    """Return the reason to reissue a valid certificate, or "": it is at least `days` old, or its lifetime differs from `wanted`."""
+    """Return why a valid certificate should be reissued anyway, or "" if it need not be or `days` is None.
+
+    It should if it is at least `days` old, or if its lifetime differs from that in `wanted`.
+    """
     certificate = pki_certificate.load_certificate(place.cert)
     if days is None or certificate is None:
         return ""

@@ -66,7 +66,7 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
 
 
 def taken(node_id: str, url: str) -> str:
-    """Return the error message for an empty server that has the node ID of an existing voter."""
+    """Return the error message for a joining server that has no data, but has the node ID of an existing voter."""
     return (
         f"{node_id} is a voter of this cluster already, but {url} is empty: give it another node_id, or, if it lost its disk, remove "
         f"the old member first: with playbooks, ansible-playbook holdfast.raft.shrink -e holdfast_remove={node_id} "
@@ -183,7 +183,8 @@ class Join:
             self.node = read_node(self.joiner)
             if not self.node.initialized:
                 raise Refused(
-                    f"{self.joiner.url} finds nothing in its {self.node.storage_type} storage, so there is no cluster to join: {reason}"
+                    f"{self.joiner.url} finds no data in its shared {self.node.storage_type} storage, "
+                    f"so there is no cluster to join: {reason}"
                 )
         if not self.node.sealed or (self._member() and not self.shares):
             return
@@ -206,7 +207,10 @@ class Join:
         self._refuse()
 
     def finish(self, wait: bool) -> dict[str, t.Any]:
-        """Unseal the server (phase two) and wait until it is a member with its role, as far as the keys and the token allow."""
+        """Complete a join: unseal the joining server, wait until it is a member with its wanted role, and return its state.
+
+        Unsealing is skipped without the keys that it needs, and waiting for membership is skipped without a token.
+        """
         if self.background and not self.node.initialized:
             self.view = self._read_view()
             return self._state(joining=True)
@@ -274,7 +278,7 @@ class Join:
             return self.waiter.until(listed, bool, f"{self.node_id} to be a member")
         except TimedOut as exc:
             if not seen and self.cluster:
-                raise Unreachable(f"no leader reached: {', '.join(self.cluster.urls)}: {self.unseen}") from exc
+                raise Unreachable(f"no leader reached to confirm the join: {', '.join(self.cluster.urls)}: {self.unseen}") from exc
             raise Refused(
                 f"{exc}; check in the inventory that {self.joiner.url} is the address of {self.node_id} alone. If the server there has "
                 f"data of another cluster that is no longer needed, {MOVE}"
@@ -301,7 +305,10 @@ class Join:
         return {"initialized": self.node.initialized, "sealed": self.node.sealed, "role": role, **more}
 
     def _refuse_both(self) -> None:
-        """Reject an address combined with `auto_join` on OpenBao and Vault. They would return 500 and only log the reason."""
+        """Raise Refused if the joining server is OpenBao or Vault, which cannot take both a leader address and `auto_join`.
+
+        They would return 500 and only log the reason.
+        """
         if self.status() is None:
             raise Refused(
                 f"{self.joiner.url} is not a holdfast server, and OpenBao and Vault refuse leader_api_addr together with auto_join: "

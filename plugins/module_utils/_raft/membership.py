@@ -116,7 +116,7 @@ def needs(steps: t.Iterable[Step]) -> dict[str, t.Sequence[str]]:
 
 
 def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, check_mode: bool, wait: bool = True) -> tuple[str, str]:
-    """Move leadership away from `node_ids`, and return the IDs of the old and the new leader.
+    """Transfer the cluster's leadership to a server that is not in `node_ids`, and return the IDs of the old and the new leader.
 
     The new leader is "" if a transfer is only predicted or not waited for. Raises Refused if no other healthy voter can take over.
     """
@@ -168,7 +168,10 @@ def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> 
 
 
 def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
-    """Return `view` with voters that do not receive the log marked unhealthy. If the test write fails, return it unchanged."""
+    """Write a test entry to the Raft log, and return the membership `view` with the voters that do not receive it marked unhealthy.
+
+    If the write fails, return `view` unchanged.
+    """
     try:
         return proven(cluster, view)
     except (ApiError, Unreachable):
@@ -203,7 +206,8 @@ def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterVi
 def _choose(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool) -> tuple[ClusterView, Step | None]:
     """Return the current membership and the next safe step towards the membership `wanted`, or None as the step if it is reached.
 
-    `view` is tried first. An election can briefly make a safe step look unsafe, so the membership is read again until the deadline.
+    The step is first planned from `view`, the membership that was read last. An election can briefly make a safe step look unsafe, so the
+    membership is read again until the deadline.
     """
     try:
         return view, next_step(view, wanted, force)
@@ -240,7 +244,9 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
             return []  # the step was based on autopilot's state, which lags by seconds
         if exc.status != 404:
             raise
-        raise Refused(f"{leader.url} does not support {step.action}: {exc}", status=exc.status, url=exc.url) from exc
+        raise Refused(
+            f"{leader.url} does not support {step.action} as a change of membership: {exc}", status=exc.status, url=exc.url
+        ) from exc
     return [str(warning) for warning in answer.body.get("warnings") or []]
 
 

@@ -138,7 +138,7 @@ def stranger(view: ClusterView, node_ids: t.Sequence[str]) -> str:
 
 
 def inability(server: Server, serving: t.Mapping[str, bool | None]) -> str:
-    """Return the reason why a voter does not count towards the quorum during another's restart, or "" if it counts."""
+    """Return why this voter could not help keep a quorum while another server restarts, such as "does not respond", or "" if it could."""
     if serving.get(server.node_id) is None:
         return "does not respond"
     if not serving[server.node_id]:
@@ -171,9 +171,9 @@ def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
 
 
 def _would_vote(server: Server) -> bool:
-    """Return whether the server votes or may be promoted.
+    """Return whether the server is a voter or may be promoted to one.
 
-    This includes a server that autopilot does not list yet, because OpenBao forgets that it joined as a non-voter.
+    A server that autopilot does not list yet counts too, because OpenBao forgets that such a server joined as a non-voter.
     """
     return server.voter or server.permanent_non_voter is False or server.unseen
 
@@ -189,7 +189,7 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         check_transfer(view, step.node_id, wanted)
         return
     if step.action == "promote" and server is not None and server.healthy is False and not force:
-        raise Refused(f"{step.node_id} is not healthy; as a voter it would only raise the quorum size")
+        raise Refused(f"{step.node_id} is not healthy, so it is not promoted: as a voter it would only raise the quorum size")
     if step.action not in ("remove", "demote") or server is None or not server.voter:
         return
     rest = after(view, step, wanted)

@@ -46,7 +46,7 @@ class RemovalPlan:
 
 
 def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[Host], going: t.Sequence[Host], only: bool) -> RemovalPlan:
-    """Plan the removal of the hosts in `going`, keeping those in `wanted`.
+    """Work out which cluster members to remove, if the inventory hosts in `going` leave and those in `wanted` stay.
 
     Unless `only` is set, members that match no host are removed too. `nodes` maps each URL to its state.
     """
@@ -78,8 +78,8 @@ def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[H
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:
     """Return whether the server `node` is known not to be a member of the cluster.
 
-    `clusters` holds the cluster's ID. `alive` means that all members that match no inventory host are healthy, so a server that refuses
-    connections cannot be one of them.
+    `clusters` holds the cluster IDs that known members report. A server that refuses connections counts as no member only with `alive`,
+    which means that every member it could be is healthy.
     """
     if node is None:
         return False

@@ -29,11 +29,11 @@ REPLICATION_TIMEOUT_S = 5.0  # seconds for the entry to reach every voter
 
 
 def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None = None, write: bool = True) -> ClusterView:
-    """Test that every voter receives the Raft log, and return `view` with the reachable voters that do not marked `behind` and unhealthy.
+    """Test that every voter receives the Raft log, and return the membership `view` with the result.
 
-    The test writes a log entry that changes nothing. Without `write`, the latest existing entry is used. That also happens, with a
-    warning, if the token may not write. `urls` overrides the members' API addresses, by node ID. Raises Unreachable or ApiError if the
-    write fails.
+    Reachable voters that fail the test are marked `behind` and unhealthy. The test writes a log entry that changes nothing. Without
+    `write`, the latest existing entry is used. That also happens, with a warning, if the token may not write. `urls` overrides the
+    members' API addresses, by node ID. Raises Unreachable or ApiError if the write fails.
     """
     leader = cluster.leader(confirm=False)
     if write:

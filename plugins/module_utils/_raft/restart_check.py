@@ -42,7 +42,7 @@ class ClusterObservation:
     versions: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def way_back(self, node_id: str) -> bool:
-        """Return whether the server `node_id` could be rolled back to its current version after a restart.
+        """Return whether the server `node_id` could return to its current version if an upgrade of it failed.
 
         OpenBao and Vault cannot once the leader runs another version. If the server is the leader, any other member may take over, so all
         of their versions count.
@@ -121,9 +121,9 @@ def wait_until_dispensable(
 
 
 def _check_last(observed: ClusterObservation, node_id: str) -> None:
-    """Raise Refused if restarting the leader would hand over to a newer version while another voter is unhealthy.
+    """Raise Refused if `node_id` is the leader, its restart could make a newer version the leader, and another voter is unhealthy.
 
-    Until that handover, the unhealthy voter can still be rolled back.
+    That voter can be rolled back to the old version only until a newer one has led.
     """
     leads = observed.view is not None and observed.view.leader is not None and observed.view.leader.node_id == node_id
     if observed.view is None or not leads or observed.way_back(node_id):
@@ -135,7 +135,8 @@ def _check_last(observed: ClusterObservation, node_id: str) -> None:
     ]
     if unable:
         raise Refused(
-            f"{node_id} is not restarted: it leads with {observed.versions.get(node_id)}, and no server can be rolled back to that version "
+            f"{node_id} is not restarted: it is the leader and runs {observed.versions.get(node_id)}, "
+            "and no server can be rolled back to that version "
             f"once a newer one has led, so all others have to be healthy first ({', '.join(unable)})"
         )
 
@@ -149,7 +150,7 @@ def wait_until_back(
     """
 
     def arrived(observed: ClusterObservation) -> str:
-        """Return the condition that is not met yet, or "" if the server is back."""
+        """Return why the restarted server is not back in service yet, such as "n1 is sealed", or "" if it is back."""
         name = name_of(observed.view, node_id, urls.get(node_id))
         state = observed.serving.get(name)
         if state is None:

@@ -71,7 +71,8 @@ def _fingerprint(text: str) -> str:
 
 
 def for_rollback(old: str, new: str) -> str:
-    """Return the configuration to roll back to: `old`, but with the static seal block of `new` if that block adds a seal key.
+    """Return the server configuration to roll back to after a failed restart: `old`, but with the static seal block of `new` if that
+    block adds a seal key.
 
     A server that has started with the added key may encrypt the root key with it at once. Without that key, it would stay sealed.
     """
@@ -113,8 +114,8 @@ def enabled(blocks: Blocks) -> str:
 def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection, force: bool = False) -> str:
     """Return the reason why a server that restarts with the seal blocks `wanted` could not decrypt its data, or "".
 
-    `configured` has the current seal blocks of the hosts that hold data. `force` skips the errors that rest only on those blocks, and not
-    on what the cluster reports in `protection`.
+    `configured` has the current seal blocks of the hosts that hold data. `protection` is the seal that the cluster itself reports. With
+    `force`, a problem counts only if that report confirms it.
     """
     guessed = set(map(enabled, configured))
     seal_type = protection.seal_type or (guessed.pop() if len(guessed) == 1 and not force else "")
@@ -142,10 +143,10 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
 
 
 def _static_fault(wanted: t.Mapping[str, str], present: t.Sequence[Block], key_id: str) -> str:
-    """Return the reason why the wanted static keys may not decrypt the data, or "".
+    """Return why the `wanted` static seal keys may be unable to decrypt the cluster's root key, or "".
 
-    Without `key_id`, every host's current key must be kept. `wanted` is empty while seal.key is missing, which the plan checks
-    separately.
+    `key_id` names the key that protects it. If that is unknown, every host's current key must be among the wanted ones. `wanted` is empty
+    while the file seal.key is missing, which the playbook checks separately.
     """
     keys = [list(block["fingerprints"].items()) for block in present]
     needed = [pair for pairs in keys for pair in (pairs if key_id else pairs[:1]) if key_id in ("", pair[0])]

@@ -39,7 +39,10 @@ AUTOMATIC = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
 def check_numbers(n: int, k: int, shares: str = SHAMIR[0], threshold: str = SHAMIR[1]) -> None:
     """Raise RaftError if a threshold of `k` out of `n` key shares is invalid."""
     if not 1 <= k <= n <= 255 or (k == 1 and n > 1):
-        raise RaftError(f"{threshold} {k} of {shares} {n} is not possible: use 1 of 1, or 2 to n of n with n up to 255")
+        raise RaftError(
+            f"{threshold} {k} of {shares} {n} is not possible: "
+            "use 1 of 1, or a threshold from 2 up to the number of shares, which is at most 255"
+        )
 
 
 def check_key(name: str, key: str) -> None:
@@ -65,7 +68,7 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
         n = params[shares]
         check_numbers(n, params[threshold], shares, threshold)
         if params[keys] and len(params[keys]) != n:
-            raise RaftError(f"{keys} has {len(params[keys])} keys for {n} shares; one is needed per share")
+            raise RaftError(f"{keys} has {len(params[keys])} keys for {n} shares; one PGP key is needed per share")
     for name in (SHAMIR[2], AUTOMATIC[2], ROOT_KEY):
         given = params[name] or []
         for key in [given] if isinstance(given, str) else given:
@@ -88,7 +91,7 @@ class Bootstrap:
     formed: bool = False  # this run initialised the cluster
 
     def observe(self) -> dict[str, t.Any]:
-        """Read all servers and the key store, and return the server's state.
+        """Read the status of all servers and any stored unseal keys, and return the state of the server to initialise.
 
         Raises Refused if continuing could lose or overwrite keys.
         """
@@ -102,7 +105,10 @@ class Bootstrap:
         return self._state(self.nodes[0])
 
     def _read(self, urls: t.Sequence[str]) -> None:
-        """Read all servers. Unless one is initialised, wait for the unreachable ones, which may still be starting."""
+        """Query the status of the servers at `urls`.
+
+        Unless one is initialised, wait for the unreachable ones, which may still be starting.
+        """
 
         waiter = self.waiter if self.patient else Waiter(0.0)
 
@@ -177,8 +183,8 @@ class Bootstrap:
     def _will_lead(self) -> bool:
         """Return whether the server will become the leader on its own once it is unsealed.
 
-        It must be the only initialised server, and be in a Raft cluster. A server whose external storage was initialised before this run
-        may be in none until `activate_ha_storage`.
+        It must be the only initialised server, and be in a Raft cluster. With `ha_storage`, a server that was initialised before this run
+        may have no Raft cluster until `activate_ha_storage` forms one.
         """
         node = self.nodes[0]
         return len([node for node in self.nodes if node.initialized]) == 1 and (not node.shared or self.formed)

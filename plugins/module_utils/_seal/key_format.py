@@ -56,7 +56,8 @@ def check_replaceable(content: bytes, place: str, count: int, threshold: int) ->
         fits = False
     if not fits:
         raise KeyStoreError(
-            f"{place} cannot take {count} new shares and keep its format and notes; nothing was changed. Keep the number of shares "
+            f"{place} cannot take {count} new shares of the key without losing its format or notes; nothing was changed. "
+            "Keep the number of shares "
             "that the file has, or put them into a file with one share on each line"
         )
 
@@ -115,7 +116,7 @@ def _in_places(text: str, places: t.Sequence[tuple[int, int]], shares: t.Sequenc
     if len(shares) != len(places):
         gap = gaps[-1] if gaps else _gap_after_one(text, *places[0])
         if gaps and _has_notes(text[: places[0][0]], gaps):
-            raise ValueError("there are notes between the shares")
+            raise ValueError("the number of shares in the key file cannot change, because there are notes between them")
         gaps += [_renumbered(gap, step) for step in range(1, len(shares) - len(places) + 1)]
     words = [_encoded(share, text[slice(*places[0])]) for share in shares]
     return text[: places[0][0]] + words[0] + "".join(gap + word for gap, word in zip(gaps, words[1:])) + text[places[-1][1] :]
@@ -136,7 +137,7 @@ def _gap_after_one(text: str, start: int, end: int) -> str:
     """Return the text to insert before a second key share in a file that has only one, so that its line looks like that of the first."""
     before = text[text.rfind("\n", 0, start) + 1 : start]
     if not re.search(r"\d|^[\s-]*$", ESCAPES.sub("", before)):
-        raise ValueError("a second variable of the same name would hide the first")
+        raise ValueError("the key file has its only share in a variable, and a second variable of that name would override it")
     return text[end:].partition("\n")[0] + "\n" + before
 
 

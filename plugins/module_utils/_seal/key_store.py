@@ -79,7 +79,7 @@ class FileKeyStore:
             self.release()
 
     def release(self) -> None:
-        """Release the lock."""
+        """Release the lock that keeps other runs from changing the key file."""
         if self._lock >= 0:
             os.close(self._lock)
         self._lock, self._exclusive = -1, False
@@ -89,9 +89,9 @@ class FileKeyStore:
         return (_bytes(f"{self.path}.lock") or b"").decode("utf-8", "replace").split()
 
     def claim(self, servers: t.Sequence[str]) -> None:
-        """Record that the keys belong to the cluster with these `servers`. Does nothing without the exclusive lock.
+        """Record in `PATH.lock` that the stored unseal keys belong to the cluster with the API addresses `servers`.
 
-        Raises KeyStoreError if the write fails.
+        Does nothing without the exclusive lock. Raises KeyStoreError if the write fails.
         """
         if not self._exclusive or self.servers() == list(servers):
             return
@@ -154,7 +154,10 @@ class FileKeyStore:
             os.fsync(self._fd)
             _sync_directory(self.pending)
             if _bytes(self.pending) != blank:
-                raise KeyStoreError(f"{self.pending} did not read back as it was written")
+                raise KeyStoreError(
+                    f"unseal keys could not be stored in {self.pending}: test data did not read back as it was written; "
+                    "nothing was initialised"
+                )
         except OSError as exc:
             self.abandon()
             raise KeyStoreError(f"unseal keys could not be stored in {self.path}: {exc.strerror}; nothing was initialised") from exc
@@ -166,7 +169,7 @@ class FileKeyStore:
         """
         try:
             if os.pwrite(self._fd, answer, 0) != len(answer):
-                raise OSError(0, "only part of it could be written")
+                raise OSError(0, "only part of the response with the unseal keys reached the file")
             os.fsync(self._fd)
             os.ftruncate(self._fd, len(answer))
             os.fsync(self._fd)
@@ -174,10 +177,10 @@ class FileKeyStore:
         except OSError as exc:
             raise _rescued(answer, self._directory, f"{self.pending} could not be written ({exc.strerror})", self.path) from exc
         if not held:
-            raise _rescued(answer, self._directory, f"{self.pending} was removed by another program", self.path)
+            raise _rescued(answer, self._directory, f"the key file {self.pending} was removed by another program", self.path)
         try:
             if os.path.lexists(self.path):
-                raise OSError(0, "a file of that name exists already")
+                raise OSError(0, "the key file exists already, and is never overwritten")
             os.replace(self.pending, self.path)
             _sync_directory(self.path)
         except OSError as exc:
@@ -220,7 +223,7 @@ class FileKeyStore:
         return os.path.dirname(os.path.abspath(self.path))
 
     def _useless(self) -> str:
-        """Return the error message for an existing file without keys. It may be a damaged key file, so it is never overwritten."""
+        """Return the error message for a key file that exists but holds no unseal keys. It may be damaged, so it is never overwritten."""
         return f"{self.path} {fault_of(_bytes(self.path), 'unseal keys')}: restore it, or move it away if it is no longer needed"
 
     def _ephemeral(self) -> str:
@@ -230,7 +233,7 @@ class FileKeyStore:
         return not self._allow_ephemeral and in_execution_environment() and _ephemeral.is_ephemeral(self.path)
 
     def _holds_pending(self) -> bool:
-        """Return whether the pending path still refers to the file that `prepare` created."""
+        """Return whether `PATH.pending` is still the file that `prepare` created for the unseal keys, and was not removed or replaced."""
         if self._fd < 0:
             return False
         try:
@@ -255,7 +258,7 @@ class CommandKeyStore:
         """Do nothing. The key store's command may serve many clusters, so it is locked only by `prepare`, during an initialisation."""
 
     def release(self) -> None:
-        """Release the lock."""
+        """Release the lock that keeps other runs from initialising a cluster with the same key store command."""
         if self._lock >= 0:
             os.close(self._lock)
         self._lock = -1
@@ -277,7 +280,9 @@ class CommandKeyStore:
         probe = json.dumps({"holdfast_probe": secrets.token_hex(8)}).encode()
         call(self._argv, "store", probe)
         if self.read() != probe:
-            raise KeyStoreError(f"{self._argv[0]} did not return the data it was given; nothing was initialised")
+            raise KeyStoreError(
+                f"the key store command {self._argv[0]} did not return the data it was given as a test; nothing was initialised"
+            )
 
     def keep(self, answer: bytes) -> None:
         """Store the `sys/init` response through the command, and verify it by reading it back, with retries.
@@ -299,7 +304,10 @@ class CommandKeyStore:
         """Do nothing after a failed initialisation. The test value that `prepare` stored is no secret, and the next run replaces it."""
 
     def _lock_program(self) -> None:
-        """Lock the command's executable, to allow one initialisation at a time on this machine. An unreadable one is not locked."""
+        """Lock the executable of the key store command, so that only one run on this machine initialises a cluster with it at a time.
+
+        If the executable cannot be opened, the run continues without a lock.
+        """
         deadline = time.monotonic() + COMMAND_LOCK_TIMEOUT_S
         try:
             self._lock = os.open(shutil.which(self._argv[0]) or self._argv[0], os.O_RDONLY | os.O_CLOEXEC)
@@ -311,7 +319,9 @@ class CommandKeyStore:
                 return
             except BlockingIOError:
                 if time.monotonic() > deadline:
-                    raise KeyStoreError(f"{BUSY}, or another cluster, with {self._argv[0]}; run again when it has ended") from None
+                    raise KeyStoreError(
+                        f"{BUSY}, or another cluster, with the key store command {self._argv[0]}; run again when it has ended"
+                    ) from None
             except OSError:
                 return
             time.sleep(0.1)

@@ -65,7 +65,7 @@ class KeyLocation:
         else:
             _rewrite(self._path, content)
         if self.read().strip() != content.strip():
-            raise KeyStoreError(f"{self.place} did not return the data it was given")
+            raise KeyStoreError(f"the keys were written to {self.place}, but it did not return the data it was given")
 
 
 def _rewrite(path: str, content: bytes) -> None:
@@ -115,7 +115,7 @@ class Rekey:
                 raise Refused(f"the cluster does not accept these key shares: {exc}") from exc
             if answer.get("complete"):
                 return answer
-        raise Refused(f"the cluster needs more key shares than the {len(shares)} given")
+        raise Refused(f"for the rekey, the cluster needs more key shares than the {len(shares)} given")
 
     def takes(self, shares: t.Sequence[str]) -> bool:
         """Return whether the cluster accepts these keys. The test starts a rekey, and cancels it before it takes effect."""
@@ -135,7 +135,9 @@ class Rekey:
 def rekey(
     job: Rekey, kept: KeyLocation, place: str, wish: t.Mapping[str, t.Any], force: bool = False, earlier: t.Sequence[str] = ()
 ) -> tuple[dict[str, t.Any], str]:
-    """Replace the keys. Return the server's response with the new keys, and the file in `place` that holds the old ones.
+    """Replace the cluster's unseal keys or recovery keys.
+
+    Return the server's response with the new keys, and the path of the backup of the old keys in the directory `place`.
 
     - `wish`: the request body. With PGP keys, the new keys take effect immediately, because only their holders could verify them.
     - `force`: also cancel someone else's rekey. A rekey from an interrupted run is always cancelled and redone.
@@ -184,7 +186,7 @@ def rekey(
 
 
 def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
-    """Return the key file content that the cluster accepts.
+    """Return the content of the key file whose unseal or recovery keys the cluster accepts now.
 
     This is the stored content, or the latest backup if a run was interrupted before its new keys took effect.
     """
@@ -215,9 +217,10 @@ def _forget(job: Rekey, nonce: str, before: str) -> None:
 
 
 def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, cause: RaftError) -> None:
-    """Recover from a failure to store or verify the new keys.
+    """Recover from a rekey whose new keys could not be stored or verified.
 
-    Returns if the cluster uses the new keys anyway. Otherwise restores the old keys to their location and raises RaftError.
+    Return normally if the cluster uses the new keys anyway. Otherwise write the old keys back to the key file or command, and raise
+    RaftError.
     """
     try:
         if nonce := job.under_way():

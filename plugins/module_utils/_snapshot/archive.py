@@ -113,9 +113,9 @@ def as_saved(path: str) -> t.Iterator[str]:
 
 
 def _copied(path: str, stack: contextlib.ExitStack) -> str:
-    """Copy a snapshot that was gzipped again or unpacked to a temporary file in the servers' format, and return the copy's path.
+    """Convert a snapshot that was gzipped again, or decompressed, back to the format that servers write.
 
-    Return "" if no copy is needed or possible. The copy is deleted when `stack` closes.
+    Return the temporary copy's path. Return "" if no copy is needed or possible. The copy is deleted when `stack` closes.
     """
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as reading:
@@ -202,7 +202,7 @@ class StateScanner:
 def _digest(tar: tarfile.TarFile, member: tarfile.TarInfo, on_state: t.Callable[[bytes], None] | None) -> tuple[str, bytes]:
     """Return a member's hash and its content. The content of `state.bin` goes to `on_state` instead."""
     if member.name != "state.bin" and member.size > SMALL:
-        raise ArchiveError(f"{member.name} is larger than {SMALL} bytes, more than any snapshot of this kind has")
+        raise ArchiveError(f"the snapshot's {member.name} is larger than {SMALL} bytes, which it never is in a valid snapshot")
     source = tar.extractfile(member)
     digest, kept = hashlib.sha256(), b""
     while source is not None:

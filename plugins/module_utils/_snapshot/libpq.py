@@ -34,7 +34,7 @@ _LEFT_OUT = re.compile(r"keepalives.*|tcp_user_timeout|fallback_application_name
 def environment_of(url: str) -> dict[str, str]:
     """Return the `PG*` variables that are equivalent to `url`. Raises RaftError, whose message contains none of its values."""
     if re.search(r"[\r\n\0]", url):  # it must fit on one line of an environment file
-        raise RaftError("it must be one line of text")
+        raise RaftError("the connection URL must be one line of text")
     given = _of_uri(url) if re.match(r"postgres(ql)?://", url) else _of_words(url)
     found = {}
     for name, value in given.items():

@@ -63,7 +63,10 @@ class SnapshotContents:
         self._rest = data[position:]
 
     def glance(self, piece: bytes) -> None:
-        """Parse the next chunk like `feed`, but discard the collected values instead of raising if the state is unreadable."""
+        """Parse the next chunk of a snapshot's `state.bin` like `feed`.
+
+        If it is unreadable, discard the collected values instead of raising.
+        """
         if self._legible:
             try:
                 self.feed(piece)
@@ -176,8 +179,8 @@ class SnapshotContents:
         if part and len(part) == size and (self.threshold == 1 or part[-1]):
             return part
         raise Refused(
-            f"number {number} of the unseal keys given is not a share for {self.path}: {size} bytes in hexadecimal or base64 are "
-            f"expected (decrypt PGP-encrypted shares first); nothing was sent. {KEYS_ADVICE}"
+            f"number {number} of the unseal keys given is not a share for the snapshot {self.path}: {size} bytes in hexadecimal or "
+            f"base64 are expected (decrypt PGP-encrypted shares first); nothing was sent. {KEYS_ADVICE}"
         )
 
     def _record(self, data: bytes, start: int, stop: int) -> None:

@@ -66,22 +66,29 @@ class Restore:
         if named and not any(node.is_leader for node in self.unsealed):
             raise Refused(
                 f"the leader {', '.join(sorted(named))} does not respond at any of the addresses given, so it could not be sealed and "
-                "would go on with the old data; nothing was changed. Make it reachable from here, or stop it; then run the same again"
+                "would go on with the old data after the restore; nothing was changed. "
+                "Make it reachable from here, or stop it; then run the same again"
             )
 
     @property
     def unsealed(self) -> list[Node]:
-        """Return the servers to seal. The leader comes last, so that it does not hand over to a server that is sealed next."""
+        """Return the unsealed servers, in the order in which to seal them before the database is restored.
+
+        The leader comes last, so that it does not hand over to a server that is sealed next.
+        """
         open_ones = [node for node in self.nodes if node.reachable and node.initialized and not node.sealed]
         return sorted(open_ones, key=lambda node: node.is_leader)
 
     @property
     def silent(self) -> list[str]:
-        """Return the URLs of the unreachable servers. After the restore, the database rejects their writes."""
+        """Return the URLs of the servers that do not respond and so cannot be sealed.
+
+        After the restore, the database rejects their writes.
+        """
         return [node.url for node in self.nodes if not node.reachable]
 
     def keep_present(self, directory: str, keep: bool = True) -> None:
-        """Back up the current tables to a new file in `directory`. Without `keep`, only inspect them.
+        """Back up the cluster's PostgreSQL tables to a new file in `directory` before a restore. Without `keep`, only inspect them.
 
         Raises Refused if they hold the data of a cluster with different unseal keys.
         """
@@ -124,7 +131,7 @@ class Restore:
         )
 
     def replace(self, dump: Dump) -> None:
-        """Replace the tables with the dump."""
+        """Replace the cluster's data in PostgreSQL with the content of `dump`."""
         self.database.restore(self.path, dump, self.claimed)
 
     def finish(self) -> None:

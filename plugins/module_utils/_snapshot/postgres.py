@@ -90,7 +90,9 @@ class Database:
         )
         table, _bar, fence = self._query(f"SELECT concat_ws('|', {names})").partition("|")
         if table and not fence:
-            raise Refused(f"the table {self.table} was not made by holdfast: it has no {self.table}_fence beside it; nothing was changed")
+            raise Refused(
+                f"the table {self.table} was not made by holdfast: the database has no {self.table}_fence beside it; nothing was changed"
+            )
         return (table, fence) if table else None
 
     def contents(self) -> SnapshotContents:
@@ -103,7 +105,7 @@ class Database:
         return found
 
     def save(self, path: str, contents: SnapshotContents | None = None) -> Dump:
-        """Dump both tables consistently to a file, then verify the file with `read`."""
+        """Dump the cluster's data table and fence table to `path` with pg_dump. Verify the file, and return its metadata."""
         self._run("pg_dump", "--format=custom", f"--table={self._place}", f"--table={self._fence}", f"--file={path}")
         return self.read(path, contents)
 
@@ -142,9 +144,10 @@ class Database:
     # -- writing
 
     def restore(self, path: str, dump: Dump, claimed: bool) -> None:
-        """Replace the data with the dump, in one transaction.
+        """Replace the cluster's data in PostgreSQL with the dump at `path`, in one transaction.
 
-        With `claimed`, the tables stay assigned to their cluster. Otherwise the next server that is unsealed may claim them.
+        With `claimed`, the tables stay reserved for the cluster that uses them now. Otherwise the next server that is unsealed may take
+        them over.
         """
         failure = ""
         there = self.tables()
@@ -220,7 +223,7 @@ class Program:
         self.stdin.flush()
 
     def take(self, other: Program) -> None:
-        """Pipe the output of `other` into this process, dropping a setting that PostgreSQL before version 17 rejects."""
+        """Pipe the SQL that pg_restore (`other`) prints into this psql process, dropping a setting that PostgreSQL before 17 rejects."""
         for line in other.stdout:
             if line != b"SET transaction_timeout = 0;\n":
                 self.stdin.write(line)

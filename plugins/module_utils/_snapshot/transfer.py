@@ -77,11 +77,11 @@ def check_target(path: str) -> None:
     usable = bool(path) and "\0" not in path
     if not usable or (os.path.lexists(path) and (os.path.islink(path) or not os.path.isfile(path))):
         what = "a directory" if usable and os.path.isdir(path) else "a link" if usable and os.path.islink(path) else "no file"
-        raise ArchiveError(f"path: {path!r} is {what}; name the file that is to be written; nothing was changed")
+        raise ArchiveError(f"path: {path!r} is {what}; name the regular file in which to save the snapshot; nothing was changed")
 
 
 def check_origin(path: str, old: SnapshotContents, new: SnapshotContents) -> None:
-    """Raise Refused if the file `path`, which holds `old`, would be overwritten with another cluster's state."""
+    """Raise Refused if saving the snapshot `new` at `path` would overwrite `old`, a snapshot of a different cluster."""
     if old.origin and new.origin and old.origin != new.origin:
         raise Refused(
             f"{path} holds the state of another cluster, which may be its only copy, so it was left as it is and nothing was saved. Name "
@@ -198,7 +198,7 @@ class Restore:
 
     @functools.cached_property
     def _seal_keys(self) -> dict[str, bytes]:
-        """Return the static seal keys of this controller by file. Those that the servers have come first."""
+        """Return the static seal keys on the Ansible controller by file path: the current key, the previous one, then saved older ones."""
         if not self.seal_key_file:
             return {}
         keys = {self.seal_key_file: seal_key_from_file(self.seal_key_file)}
@@ -217,11 +217,13 @@ class Restore:
 
     @property
     def _opening_key(self) -> str:
-        """Return the first file whose seal key decrypts the snapshot, or ""."""
+        """Return the path of the first file whose static seal key decrypts the snapshot, or "" if there is none."""
         return next((path for path, key in self._seal_keys.items() if self.contents.opens_with_seal_key(key)), "")
 
     def _check_seal_key(self) -> None:
-        """Refuse a snapshot from before a rotation of the seal key while the servers lack its key."""
+        """Raise Refused if the snapshot needs an earlier static seal key that is saved on the controller, but that the servers no longer
+        have.
+        """
         saved = self._opening_key if self.contents.seal_type == "static" and self.same_cluster else ""
         if saved not in ("", self.seal_key_file, self._previous_seal_key):
             raise Refused(
@@ -251,7 +253,9 @@ class Restore:
             )
 
     def _where_keys_are(self) -> str:
-        """Say how to give the snapshot's keys, and name the saved files that have them or may have them."""
+        """Return advice on how to supply the snapshot's unseal or recovery keys, naming the saved key files that have them or may have
+        them.
+        """
         verdicts = {}
         for path in saved_key_files(self._saved_in):
             try:
@@ -296,7 +300,7 @@ class Restore:
             self._upload(leader, "snapshot-force")
 
     def _refuse_unopened(self, url: str, cause: ApiError | None = None) -> None:
-        """Raise Refused for a snapshot with different unseal keys, unless both `force` and `leave_sealed` are set."""
+        """Raise Refused for a snapshot whose unseal keys differ from the cluster's, unless both `force` and `leave_sealed` are set."""
         details = {"status": cause.status, "url": cause.url} if cause else {}
         if not self.force:
             raise Refused(
@@ -341,12 +345,12 @@ class Restore:
 
     @property
     def revives_keys(self) -> bool:
-        """Return True if the restore makes keys valid again that a rekey of this cluster has retired."""
+        """Return whether the snapshot is from before a rekey of this cluster, so that restoring it makes the replaced keys valid again."""
         return self.same_cluster and (self.foreign or self.other_recovery_keys)
 
     @property
     def stays_sealed(self) -> bool:
-        """Return whether the restore has different unseal keys and none were given, so that sealed servers stay sealed."""
+        """Return whether the servers stay sealed after the restore: the snapshot needs other unseal keys, and none were given."""
         return self.foreign and not self.shares and self.contents.seal_type == "shamir"
 
     def _upload(self, leader: Client, call: str) -> None:
@@ -390,8 +394,8 @@ class Restore:
     def _open(self, url: str, patient: bool = True) -> None:
         """Unseal a server with the snapshot's keys, first waiting for the restore to seal it if necessary.
 
-        Rejected keys are submitted again, because the server may still be loading the restored state. Without `patient`, that is
-        tolerated only briefly.
+        Rejected keys are submitted again, because the server may still be loading the restored state. With `patient`, that continues
+        until the module's timeout, and otherwise only briefly.
         """
         refusals = Waiter(self.waiter.left() if patient else min(KEY_RELOAD_TIMEOUT_S, self.waiter.left()))
 
@@ -415,8 +419,8 @@ class Restore:
                 if refusals.left() > 0:
                     raise
                 raise RaftError(
-                    f"{exc}. They open the snapshot, so {url} still uses the seal configuration that it had before the restore: "
-                    "restart that server, then every other one, and unseal each with the snapshot's shares (raft_unseal)"
+                    f"{exc}. These keys do decrypt the snapshot, so {url} still uses the seal configuration that it had before "
+                    "the restore: restart that server, then every other one, and unseal each with the snapshot's shares (raft_unseal)"
                 ) from exc
             return not try_node(client).sealed
 
@@ -433,9 +437,9 @@ class Restore:
         return self.target is not None and not self._behind(nodes)
 
     def _past_restore(self, leader: Node) -> int | None:
-        """Return the leader's committed index once it has the restored state, or None.
+        """Return the leader's commit index if it has finished restoring the snapshot, or None.
 
-        All servers must reach this fixed index. A moving target could never be reached while clients keep writing.
+        The caller waits for all servers to reach this fixed index. The latest index might never be reached while clients keep writing.
         """
         now = try_node(self._client(leader.url))  # `leader` may have been read before the restore finished
         return (now.committed_index or 0) if now.is_leader and (self.foreign or self._has_advanced(now)) else None
@@ -445,7 +449,7 @@ class Restore:
         return (node.applied_index or 0) > max((earlier.committed_index or 0 for earlier in self.before), default=0)
 
     def _has_other_id(self, node: Node) -> bool:
-        """Return whether an unsealed server reports a new cluster ID, which means that it was sealed and unsealed with the snapshot."""
+        """Return whether a server reports a different cluster ID than before the restore, and so already runs with the snapshot's data."""
         return node.cluster_id not in ("", *(earlier.cluster_id for earlier in self.before if earlier.url == node.url))
 
     def _behind(self, nodes: t.Sequence[Node]) -> list[Node]:

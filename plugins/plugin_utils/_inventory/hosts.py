@@ -109,7 +109,7 @@ def _check(host: str, values: Variables) -> None:
 
 
 def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
-    """Yield a message for each pair of hosts on one machine that share an installation but need different extras."""
+    """Yield a message for each pair of hosts that share an installation directory on one machine but need different holdfast_extras."""
     first: dict[tuple[str, str], tuple[str, list[str]]] = {}
     for member, values in servers:
         prefix = str(values.get("holdfast_node_prefix") or "/opt/holdfast")

@@ -24,8 +24,8 @@ Environment = t.Mapping[str, str]
 class Keys:
     """The files or commands that supply the unseal keys and the token. This holds no secret.
 
-    `apart` is true if the token comes from its own variables or the environment. Otherwise the root token that is stored with the unseal
-    keys is used.
+    `apart` is true if the token is given separately, in a holdfast_token* variable or the environment. Otherwise the root token that is
+    stored with the unseal keys is used.
     """
 
     shares_file: str
@@ -44,7 +44,7 @@ class Keys:
         return cls(file, command, file, command, apart=False)
 
     def together(self) -> Keys:
-        """Return a copy that reads the token from the same file or command as the unseal keys, which yields the root token.
+        """Return a copy of these key locations that uses the root token stored with the unseal keys, instead of a separate token.
 
         A cluster that this run initialized has no other token.
         """
@@ -72,10 +72,11 @@ class Certificates:
 
     @classmethod
     def of(cls, given: RunVariables, home: str, ours: bool, environment: Environment) -> Certificates:
-        """Derive the locations from the run's variables. `ours` is false for unmanaged servers, whose owner issues their certificates.
+        """Derive the paths of the CA and certificates on the controller from the run's variables.
 
-        With external certificates, the system's CAs are used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If
-        the controller lacks the cluster's CA file, BAO_CACERT or VAULT_CACERT is used.
+        `ours` is false for unmanaged servers, whose owner issues their certificates. With external certificates, the system's CAs are
+        used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If the controller lacks the cluster's CA file,
+        BAO_CACERT or VAULT_CACERT is used.
         """
         directory = given.path("holdfast_pki_dir", f"{home}/pki")
         kept, injected, own = given.flag("holdfast_pki", ours), _client_variable(environment, "CACERT"), f"{directory}/ca.pem"
@@ -135,7 +136,7 @@ class ControllerPaths:
         return f"{self.secrets}/{PREVIOUS_KEY_FILE}"
 
     def unsaved(self, occasion: str, paths: t.Collection[str]) -> list[dict[str, str]]:
-        """Return a `src` and a `dest` for each key file in `paths` that has no copy yet in the directory of old keys.
+        """Return the copies to make (`src` and `dest`) so that each key file in `paths` has a backup in the directory of old keys.
 
         `occasion` becomes part of the copy's name, as in `before-<occasion>-<time>.keys.json`.
         """
@@ -155,7 +156,10 @@ class ControllerPaths:
 
 
 def _old_keys(parents: t.Sequence[str], state: str) -> str:
-    """Return the default directory for the keys of old snapshots, which must survive the removal of the cluster and of an AWX container."""
+    """Return the default directory for the replaced keys that old snapshots still need.
+
+    It must outlast both the removal of the cluster and the container of an AWX job.
+    """
     parent = next((parent for parent in parents if parent and not _ephemeral.fault(parent)), parents[0])
     return f"{state}-old-keys" if state and f"{parent}/".startswith(f"{state}/") else f"{parent}/old-keys"
 

@@ -38,7 +38,10 @@ def check_templates(templar: t.Any, host: str, variables: Variables, names: t.It
 
 
 def _reason(error: AnsibleError) -> str:
-    """Describe the error without Ansible's own message, which may quote a secret. Return an empty string for a harmless one."""
+    """Explain why a variable cannot be templated, without Ansible's own message, which may quote a secret.
+
+    Return an empty string if the value is `omit`, or only refers to a variable that is defined later in the run.
+    """
     if type(error).__name__ == "AnsibleValueOmittedError":  # The value is `omit`. The class is new in ansible-core 2.19.
         return ""
     found = UNDEFINED.search(str(error))

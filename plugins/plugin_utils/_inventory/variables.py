@@ -276,7 +276,10 @@ def known() -> set[str]:
 
 
 def used_by(playbook: str) -> set[str]:
-    """Return the names of the variables that a playbook reads. Others may need files that this run was not given."""
+    """Return the names of the variables that a playbook reads.
+
+    Only these are checked for template errors, because other variables may refer to files that this run was not given.
+    """
     parts = {playbook, *INCLUDED.get(playbook, ())}
     names = {name for name, setting in SETTINGS.items() if setting.playbooks == "all" or parts & set(setting.playbooks.split(", "))}
     if parts & {"build", "rolling_restart", "shrink", "clean"}:

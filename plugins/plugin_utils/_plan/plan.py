@@ -154,9 +154,9 @@ class Plan:
         return self.variables.text("holdfast_storage", "raft") != "raft"
 
     def api(self, kept: bool = False) -> Options:
-        """Return the value of holdfast_api, without a token that was given as a variable.
+        """Return the value for holdfast_api: the servers' URLs, the CA, and where to read the unseal keys and the token.
 
-        If `kept` is true, use the root token that is stored with the unseal keys.
+        It holds no secret. If `kept` is true, use the root token that is stored with the unseal keys.
         """
         keys = self.paths.keys.together() if kept else self.paths.keys
         places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
@@ -189,7 +189,7 @@ class Plan:
         }
 
     def named(self, called: t.Mapping[str, str]) -> PlanResult:
-        """Return the members by host, and their URLs and hosts by node ID.
+        """Return three mappings for the plan: inventory host to server, node ID to API URL, and node ID to inventory host.
 
         `called` maps a host to its actual node ID in the cluster, if that differs from the inventory.
         """

@@ -26,7 +26,7 @@ class MemberEntry(t.TypedDict):
 
 
 class RestartLock(t.TypedDict):
-    """This run's use of the restart lock on the leader's host."""
+    """The settings with which this run takes the lock, on the leader's host, that lets only one run restart servers at a time."""
 
     holder: str  # an ID of the run
     description: str  # the run as other operators see it, such as `job 7 of AWX`
@@ -43,7 +43,10 @@ class Retention(t.TypedDict):
 
 
 class PlanResult(t.TypedDict, total=False):
-    """The plan. Lists of strings name inventory hosts, unless a comment says otherwise."""
+    """The plan that a playbook follows, in the variable holdfast_plan.
+
+    Lists of strings name inventory hosts, unless a comment differs.
+    """
 
     # Every playbook
     made: float

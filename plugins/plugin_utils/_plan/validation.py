@@ -125,7 +125,7 @@ def check_seal_key_storage(plan: Plan) -> str:
 
 
 def check_seal_key_rotation(plan: Plan) -> str:
-    """Refuse holdfast_rotate_seal_key unless build made the key, and every server can get the new one."""
+    """Refuse holdfast_rotate_seal_key unless the playbook build generated the static seal key, and every server can get the new one."""
     if not plan.rotates_seal_key:
         return ""
     static = plan.variables.value("holdfast_seal")["static"] if plan.seal_key else None
@@ -185,7 +185,7 @@ def check_key_encryption(plan: Plan) -> str:
 
 
 def check_old_keys_directory(plan: Plan) -> str:
-    """Refuse a directory for old keys that the removal of the cluster would delete."""
+    """Refuse to keep the keys of old snapshots inside holdfast_state_dir, which is deleted with the cluster."""
     places = plan.paths
     if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
         return ""
@@ -200,7 +200,10 @@ def check_clean_confirmation(plan: Plan) -> str:
 
 
 def check_clean_covers_all(plan: Plan) -> str:
-    """Refuse to clean with --limit. The skipped servers would lose their keys and database tables while they still run."""
+    """Refuse to run the playbook clean with --limit.
+
+    The skipped servers would lose their keys and database tables while they still run.
+    """
     left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
     if not left_out:
         return ""
@@ -219,7 +222,7 @@ def check_decommission_confirmation(plan: Plan) -> str:
 
 
 def check_snapshot_directory(plan: Plan) -> str:
-    """Refuse to leave snapshots in holdfast_state_dir, which is deleted as a whole."""
+    """Refuse to remove a cluster whose snapshots are inside holdfast_state_dir, because they would be deleted with it."""
     places, given = plan.paths, snapshot_given(plan)
     found = {places.snapshots} if os.path.exists(places.snapshots) else set()
     if plan.variables.flag("holdfast_backup", True):

@@ -24,11 +24,11 @@ def verify(path: str, checksum: str) -> None:
     algorithm, _colon, value = checksum.strip().partition(":")
     algorithm = algorithm.lower()
     if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
-        raise _error(f"it names no known algorithm; {FORMS}")
+        raise _error(f"the checksum names no known algorithm; {FORMS}")
     expected = re.sub(r"\W+", "", _listed(value, os.path.basename(path)) if value.startswith(SCHEMES) else value).lower()
     digest = hashlib.new(algorithm)
     if not re.fullmatch(f"[0-9a-f]{{{2 * digest.digest_size}}}", expected):
-        raise _error(f"a checksum of {algorithm} has {2 * digest.digest_size} hexadecimal digits; {FORMS}")
+        raise _error(f"a checksum of {algorithm} must have {2 * digest.digest_size} hexadecimal digits; {FORMS}")
     try:
         with open(path, "rb") as stream:
             while piece := stream.read(1 << 20):
@@ -57,7 +57,9 @@ def _listed(url: str, name: str) -> str:
         found = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or found  # BSD format
         if found and os.path.normpath(found["name"]) == name:
             return found["sum"]
-    raise _error(f"the list at its URL has no checksum for {name}. Keep the file's published name, or give the checksum itself")
+    raise _error(
+        f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the checksum itself"
+    )
 
 
 def _error(reason: str) -> RaftError:

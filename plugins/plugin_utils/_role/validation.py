@@ -85,7 +85,10 @@ def _audit_error(devices: t.Sequence[Device], version: str) -> str:
 def needed_extras(
     expressions: t.Sequence[str], storage: str = "raft", packed: t.Sequence[str] = (), seals: t.Iterable[str] = ()
 ) -> list[str]:
-    """Return a message for each extra that the configuration needs and `packed` lacks. Raise RaftError for an invalid expression."""
+    """Return a message for each optional dependency (extra) that the server's configuration needs and that is not in `packed`.
+
+    Raise RaftError if one of the auto_join `expressions` is invalid.
+    """
     needed = {f"seal {seal}": SEALS[seal] for seal in seals if seal in SEALS}
     if storage in BACKENDS:
         needed[f"storage {storage}"] = BACKENDS[storage]

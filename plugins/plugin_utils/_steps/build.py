@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Plans for builds and restarts: the input of raft_preflight, and the work that follows for each host."""
+"""The planning steps of the playbooks that build or restart servers. They run raft_preflight and decide what to do on each host."""
 
 from __future__ import annotations
 
@@ -55,7 +55,10 @@ def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
 
 
 def _seal_key_due(plan: Plan, found: ModuleResult) -> bool:
-    """Return True if the static seal key has to be made. Raise RaftError if the servers may have another one already."""
+    """Return whether the playbook has to generate the static seal key, because its file is not on the controller.
+
+    Raise RaftError if the servers may already use a static seal key.
+    """
     if not plan.seal_key or os.path.isfile(plan.seal_key):
         return False
     if found["automatic"] and found["seal_type"] in ("", "static"):
@@ -80,7 +83,7 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     away = found["unsealing"] if service and not plan.leave_sealed else []
     if away:
         units = ", ".join(dict.fromkeys(map(plan.service_of, away)))
-        raise RaftError(f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there, and unseal it, first.")
+        raise RaftError(f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the server first.")
     if found["failing_seal"] and not plan.variables.flag("holdfast_force"):
         raise RaftError(
             f"{', '.join(found['failing_seal'])}: the seal does not work, so a restart would leave the server sealed. Nothing was "
@@ -95,7 +98,7 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
 
 
 def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Record the versions before an upgrade saves its snapshot. Raise RaftError if unmanaged servers answer."""
+    """Record the servers' versions at the start of an upgrade. Raise RaftError if another product responds at an inventory address."""
     if not plan.release:  # With a release file, the build inspects the hosts first.
         hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
         run_module("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
@@ -167,14 +170,17 @@ def _pki(plan: Plan) -> Options:
 
 
 def rotated_after(plan: Plan) -> int:
-    """Return the age in days above which a rotation replaces certificates. With one day, a second run changes nothing."""
+    """Return the age in days from which the playbook rotate_certificates replaces a certificate: 1, or 0 with holdfast_force.
+
+    With one day, a second run right after the first changes nothing.
+    """
     return 0 if plan.variables.flag("holdfast_force") else 1
 
 
 def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
     """Return the plan entries that are needed to restart servers and to show the summary.
 
-    For unmanaged servers, the address identifies a server, whatever its node ID is.
+    Servers that this collection did not install are matched to members by address, whatever their node IDs are.
     """
     seconds = REBOOT_LOCK_S if plan.reboots else RESTART_LOCK_S
     return {
@@ -200,7 +206,7 @@ def _describe_run(plan: Plan) -> str:
 def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
     """Return the plan entries for initializing, unsealing and joining servers.
 
-    If the keys are missing, no API work is due. Otherwise raft_preflight would have refused the run.
+    If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any server needed them.
     """
     here = {host: member for host, member in plan.members.items() if host in plan.play_hosts}
     asked, api = found["asked"], plan.api()

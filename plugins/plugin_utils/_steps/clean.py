@@ -25,7 +25,7 @@ def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanR
 
 
 def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Find out which cluster the stored keys belong to, while the servers can still answer."""
+    """Plan a cluster's removal: find out whether the key file on the controller belongs to it, while its servers still respond."""
     path = plan.paths.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
     owners = _owners(path)
@@ -57,7 +57,8 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     running = [node["url"] for node in asked.get("nodes", ()) if node["initialized"]]
     if running:
         raise RaftError(
-            f"{', '.join(running)}: initialised, and still there though the servers of the group {plan.group} were removed. Keys and "
+            f"{', '.join(running)}: an initialised server still responds there, "
+            f"though the servers of the group {plan.group} were removed. Keys and "
             "certificates stay on the controller. Correct the inventory (holdfast_node_instance, directories, the group), and run it again"
         )
     paths = plan.paths
@@ -87,7 +88,8 @@ def last_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) 
     """List the key files to save for the last snapshot of a decommissioned cluster. Raise RaftError if its seal key is missing."""
     if plan.seal_key and not os.path.isfile(plan.seal_key):
         raise RaftError(
-            f"{plan.seal_key} is not on this controller, and nothing else opens the last snapshot. Nothing was removed. Copy it from the "
+            f"The seal key {plan.seal_key} is not on this controller, and without it the cluster's last snapshot could not be restored. "
+            "Nothing was removed. Copy it from the "
             "controller that built the cluster, or set holdfast_backup=false"
         )
     stem = f"{plan.paths.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
@@ -124,5 +126,5 @@ def _owners(path: str) -> list[str]:
 
 
 def _has_other_servers(state: str) -> bool:
-    """Return whether another group's servers use holdfast_state_dir, which also holds the installed server."""
+    """Return whether the directory holdfast_state_dir still holds processes or data of servers from another inventory group."""
     return any(glob.glob(f"{glob.escape(state)}/{place}") for place in ("run/*/state.json", "lib/*/*"))

@@ -17,12 +17,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import
 
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Skip the hosts, unless their servers get a new seal key."""
+    """Plan which hosts a rekey connects to: none, unless it also gives the servers a new static seal key."""
     return {} if plan.rotates_seal_key else {"ours": [], "others": []}
 
 
 def rekey(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan the new shares like those of a new cluster. Each rekey has its own directory, so that no key holder's share is overwritten."""
+    """Plan a rekey: the number, threshold and PGP keys of the new unseal keys, and any rotation of the static seal key.
+
+    Each rekey writes PGP-encrypted keys to a new directory, so that no key holder's file is overwritten.
+    """
     wanted = new_cluster(plan)
     for name in ("secret_shares", "secret_threshold"):
         wanted[name] = plan.variables.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
@@ -33,7 +36,10 @@ def rekey(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
 
 
 def outcome(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Say where the old and the new keys are, and prove the new ones. The token may not be allowed to read the membership."""
+    """Return the summary of a rekey: where the old and the new keys are stored, and whether the cluster accepts the new ones.
+
+    The cluster's status is read without a token, because the token may not be allowed to read the membership.
+    """
     said = [
         f"The new keys are in {plan.paths.keys.place}. The old ones are in {plan.result['former_shares_file']}, with the token that is "
         "stored beside them. They open the snapshots that were saved until now, so delete the file with the last of those."
@@ -57,11 +63,16 @@ def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRes
     restarts = rolling_restart(plan, run_module, earlier)
     proofs = run_module("raft_keys_info", seal_key_file=plan.seal_key, previous_seal_key_file=plan.previous_seal_key)
     if proofs["seal_type"] != "static":
-        raise RaftError(f"The cluster has the seal {proofs['seal_type']}, not static. Nothing was changed; run the playbook build first")
+        raise RaftError(
+            f"The cluster has the seal {proofs['seal_type']}, not static, so it has no seal key to rotate. "
+            "Nothing was changed; run the playbook build first"
+        )
     for name, what in (("seal_key", f"seal key in {plan.seal_key}"), ("shares", f"recovery keys in {plan.paths.keys.place}")):
         if proofs[name]["status"] != "proven":
             reason = proofs[name]["reason"] or "the cluster has another one"
-            raise RaftError(f"A new seal key needs the {what}, and the proof failed: {reason}. Nothing was changed")
+            raise RaftError(
+                f"Rotating the seal key needs the {what}, which could not be verified against the cluster: {reason}. Nothing was changed"
+            )
     if unnamed := leaving(run_module("raft_info"), map(vars, plan.members.values()), ()).unnamed:
         raise RaftError(
             f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. Nothing was changed. Add "

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 
 
 def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan a restore. This runs both before and after it; `earlier` is the previous result.
+    """Plan a snapshot restore, including which token to use. This runs both before and after the restore; `earlier` is the previous plan.
 
     The given token may belong to another cluster, or the restored data may not contain it. In that case the root token that is stored
     with the unseal keys is tried.
@@ -63,7 +63,8 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
 
 
 def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Interpret the result of the restore task, and name the file in which the replaced keys are saved.
+    """Return the plan entries that follow from a snapshot restore: its backup file, and the file in which to save the replaced unseal
+    keys.
 
     This contacts no server, because nothing may fail between the restore and the storing of the keys that are now valid.
     """
@@ -81,5 +82,5 @@ def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleRe
 
 
 def _token_options(api: Options) -> Options:
-    """Return the options that locate the token."""
+    """Return the options `token_file` and `token_command` from the API settings `api`."""
     return {name: api[name] for name in ("token_file", "token_command")}

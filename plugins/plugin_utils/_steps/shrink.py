@@ -59,7 +59,7 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
 
 
 def _not_wiped(plan: Plan, info: ModuleResult, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
-    """Return a warning for each member that leaves and whose host this run does not visit."""
+    """Return a warning for each member that is removed from the cluster, but whose server this run does not stop or wipe."""
     hosts = {node_id: host for host, node_id in found.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
     left = "its service was not stopped" if plan.service else "it was not stopped or wiped, and still has its data and any seal key"

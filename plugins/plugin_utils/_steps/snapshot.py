@@ -35,7 +35,7 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
 
 
 def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Describe the saved file, and list the snapshots to delete. In check mode no file was saved, so `said` is empty."""
+    """Return a line that describes the saved snapshot (`said`, empty in check mode), and the older snapshots to delete (`surplus`)."""
     saved, said = plan.result, ""
     if "index" in saved:
         said = f"{earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"

@@ -28,7 +28,9 @@ async def _write(core: HoldfastCore, request: Request) -> Response | None:
     mount = request.mount and state.mounts.now(request.mount.entry)
     if mount is None or mount.engine is None:
         if mount is None and state.mounts.locate(request.path)[0] is not None:
-            raise ApiError(409, "the mount of this path was changed by another request; try again")
+            raise ApiError(
+                409, "the secrets engine or auth method at this path was changed by another request; try again"
+            )
         raise _not_found(request, mount)
     asked, own = to_mount_request(request, mount, client), mount.entry.type == "cubbyhole"
     writer = asked.owner if own else mount.entry.uuid
@@ -54,7 +56,7 @@ def _not_found(request: Request, mount: Mount | None) -> ApiError:
 def _standby_readable(core: HoldfastCore, request: Request) -> bool:
     """Return whether a standby may serve a read from the request's mount.
 
-    Local mounts, such as the cubbyhole, are served only by the leader.
+    Mounts with the `local` flag, such as the cubbyhole, are served only by the leader.
     """
     mount = core.unsealed().mounts.match(request.path)
     return mount is None or not mount.entry.local

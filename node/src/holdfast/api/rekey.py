@@ -47,7 +47,7 @@ _STATE: dict[str, Any] = {
 class _RekeyHandlers:
     """The HTTP handlers for a rekey of the unseal keys or, with `recovery`, of the recovery keys.
 
-    `bare` selects the legacy endpoints, which need no token and respond without an envelope.
+    `bare` selects the legacy endpoints, which need no token and respond without the standard JSON envelope.
     """
 
     def __init__(self, *, recovery: bool, bare: bool = False) -> None:

@@ -81,7 +81,7 @@ async def _tune(core: HoldfastCore, request: Request) -> None:
 
 
 def _merged(options: Mapping[str, str] | None, changes: Mapping[str, str]) -> dict[str, str]:
-    """Return `options` updated with `changes`. An empty value removes an option."""
+    """Return a mount's `options` updated with `changes`. An empty value removes an option."""
     return {name: value for name, value in {**(options or {}), **changes}.items() if value}
 
 

@@ -19,7 +19,10 @@ _STDOUT, _DISCARD = "stdout", "discard"
 
 
 class FileTarget:
-    """A `Target` that appends to a file. With a `mode` of 0, the permissions of an existing file are left unchanged."""
+    """A destination (`Target`) that appends audit log lines to a file.
+
+    With a `mode` of 0, the permissions of an existing file are left unchanged.
+    """
 
     def __init__(self, path: str, mode: int) -> None:
         self._path = path
@@ -28,7 +31,7 @@ class FileTarget:
         self._torn = False  # Whether the file ends in an incomplete line.
 
     def open(self) -> None:
-        """Open the file. A pipe that has no reader yet is not an error."""
+        """Open the audit log file. A pipe that has no reader yet is not an error."""
         try:
             self._opened()
         except OSError as error:
@@ -36,7 +39,7 @@ class FileTarget:
                 raise self._open_error(error) from None
 
     def write(self, lines: bytes) -> None:
-        """Append lines to the file.
+        """Append lines to the audit log file.
 
         After a failure, the next write reopens it, in case the disk or the pipe's reader is back.
         """
@@ -53,7 +56,7 @@ class FileTarget:
             raise OSError(f'unable to write to "{self._path}": {error.strerror}') from None
 
     def close(self) -> None:
-        """Close the file if it is open, ignoring errors."""
+        """Close the audit log file if it is open, ignoring errors."""
         descriptor, self._descriptor = self._descriptor, None
         if descriptor is not None:
             with contextlib.suppress(OSError):
@@ -95,9 +98,9 @@ class FileTarget:
         return descriptor
 
     def _check_last_line(self, size: int) -> None:
-        """Check whether the file ends in an incomplete line.
+        """Record whether the audit log file ends in an incomplete line, so that the next write starts a new one.
 
-        An earlier process may have left one, or the file may have been rotated.
+        An earlier process may have left such a line, or the file may have been rotated.
         """
         if not size:
             self._torn = False

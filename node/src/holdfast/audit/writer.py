@@ -102,7 +102,9 @@ class Writer:
         batches.put(batch)
 
     def _overdue(self, batch: list[_Job]) -> None:
-        """Fail all pending writes after a timeout, and reject new ones until the thread finishes its batch."""
+        """Fail all pending audit log writes after a timeout, and reject new ones until the writer thread finishes its
+        batch.
+        """
         self._stuck = f"a write to the audit device has not finished within {WRITE_TIMEOUT_S:g} s"
         for _, _, written in (*batch, *self._waiting):
             if not written.done():
@@ -125,7 +127,10 @@ class Writer:
             pass
 
     def _process_batch(self, loop: asyncio.AbstractEventLoop, batch: list[_Job]) -> bool:
-        """Process one batch in the writer thread. Return False if the thread should exit."""
+        """Carry out a batch of open, write and close operations on the audit output, in the writer thread.
+
+        Return False if the batch ends with a close, so that the thread should exit.
+        """
         failures: list[str] = []
         for step, group in groupby(batch, key=lambda job: job[0]):
             lines = [line for _, line, _ in group]

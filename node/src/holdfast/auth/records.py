@@ -26,9 +26,9 @@ async def load(view: View, key: str) -> tuple[Record | None, Version]:
 
 
 def given(data: Mapping[str, Any], name: str, kind: str) -> bool:
-    """Return whether a request sets the field.
+    """Return whether a request sets the field `name`.
 
-    As in OpenBao, null leaves a duration unchanged and clears any other field.
+    As in OpenBao, a null duration counts as not set, but null in any other field counts as set and clears it.
     """
     return name in data and (kind != "duration" or data[name] is not None)
 

@@ -60,7 +60,7 @@ class TokenSettings:
         )
 
     def new(self) -> Record:
-        """Return a record in which all token settings are empty."""
+        """Return a new record for a role or user, in which all `token_…` settings are empty."""
         older = {key: _EMPTY[_KINDS["token_" + name]] for name, key in self._older.items()}
         return {name: _EMPTY[kind] for name, kind in _KINDS.items()} | older
 
@@ -84,7 +84,10 @@ class TokenSettings:
             raise ApiError(400, "'token_strictly_bind_ip' conflicts with 'token_bound_cidrs'; set only one")
 
     def _value(self, record: Record, name: str) -> Any:
-        """Return a setting as the API shows it, falling back to the legacy key that older versions of OpenBao used."""
+        """Return one token setting of a role or user as the API shows it.
+
+        If it is empty, use the value under its legacy name.
+        """
         kind = _KINDS[name]
         key = name if record.get(name) else self._older.get(name.removeprefix("token_"), name)
         if kind == "duration":
@@ -94,12 +97,12 @@ class TokenSettings:
         return record.get(key) or ([] if kind == "[]string" else _EMPTY[kind])
 
     def shown(self, record: Record) -> dict[str, Any]:
-        """Return the token settings as they appear in the response to a read."""
+        """Return the token settings of a role or user as they appear in the response to a read."""
         found = {name: self._value(record, name) for name in _KINDS}
         return found | {name: found["token_" + name] for name, key in self._older.items() if record.get(key)}
 
     def lifetime(self, record: Record) -> TokenLifetime:
-        """Return the TTL, maximum TTL and period of the tokens that `record` describes."""
+        """Return the TTL, maximum TTL and period for the tokens of the role or user `record`."""
         return TokenLifetime(*(self._value(record, name) for name in ("token_ttl", "token_max_ttl", "token_period")))
 
     def authentication(self, record: Record, address: str, name: str, metadata: Mapping[str, str]) -> Authentication:

@@ -48,7 +48,7 @@ class Barrier:
     def encryptions(self) -> int:
         """Return an upper bound on the number of values encrypted with the active data key.
 
-        This is the count when the keyring was opened, plus this server's encryptions since then.
+        This is the count that the keyring held when it was loaded, plus this server's encryptions since then.
         """
         return self._half - self._left
 
@@ -56,14 +56,15 @@ class Barrier:
     def has_reserved_uses(self) -> bool:
         """Return whether more than half of the encryptions reserved for the active data key are still unused.
 
-        If not, the leader has to reserve more by storing a higher count in the keyring.
+        The leader reserves encryptions by storing a higher use count in the keyring in advance. If the result is False,
+        it has to reserve more.
         """
         return self._left > 0
 
     def open(self, keyring: Keyring, version: Version = ABSENT, uses: int | None = None) -> None:
-        """Start using `keyring`, replacing any earlier one.
+        """Unseal the barrier with `keyring`, replacing any earlier keyring.
 
-        `uses` is how often its active key has been used, or None to take the stored count.
+        `uses` is how many values its active data key has encrypted, or None to take the count stored in the keyring.
         """
         stored = keyring.active.encryptions
         uses = stored if uses is None else uses
@@ -87,7 +88,11 @@ class Barrier:
             self.open(keyring, version, uses + 1 if counted else None)
 
     async def stored_by_us(self, keyring: Keyring) -> None:
-        """Switch to a keyring that this server has just stored, even if the storage is unavailable. Never raises."""
+        """Start encrypting with a keyring that this server has just written to storage, even if it cannot be read back
+        now.
+
+        Never raises.
+        """
         try:
             await self.follow(counted=True)
         except (StorageError, BarrierError):
@@ -116,12 +121,12 @@ class Barrier:
             return decrypt_secret(self.keyring.ciphers, key, item.value)
 
     async def newer(self, key: str, item: Item) -> Item:
-        """Reload the keyring and decrypt `item`, which was encrypted with a newer data key."""
+        """Reload the keyring from storage and decrypt `item`, whose data key was not in this server's keyring yet."""
         await self.follow()
         return as_item((self.decrypt(key, item.value), item.version))
 
     def encrypt(self, key: str, plaintext: Buffer) -> bytes:
-        """Return the ciphertext to store at `key`, and count one use of the active key."""
+        """Encrypt `plaintext` for storing at the storage key `key`, and count one use of the active data key."""
         keyring = self._keyring
         if keyring is None:
             raise BarrierSealed
@@ -150,7 +155,7 @@ class Barrier:
             yield key, plain
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """Return the prefixes that contain at least one key. See `bulk.occupied`."""
+        """Return those of `prefixes` under which at least one key is stored. See `bulk.occupied`."""
         return await bulk.occupied(self._storage, prefixes)
 
     async def version(self, key: str) -> Version:

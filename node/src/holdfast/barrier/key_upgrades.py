@@ -35,9 +35,11 @@ class KeysReplaced(BarrierError):
 
 
 def upgrade_entries(before: Keyring, after: Keyring) -> dict[str, bytes]:
-    """Return the storage entries that let other servers get from the old keyring `before` to the new keyring `after`.
+    """Return the storage entries with which other unsealed servers get from the old keyring `before` to the new one,
+    `after`.
 
-    They hold the root key and, if it has changed, the active data key encrypted with the previous one.
+    One holds the root key. If the active data key has changed, another holds the new data key, encrypted with the
+    previous one.
     """
     root = DataKey(1, after.root_key, _NEVER)
     found = {ROOT_KEY_KEY: _seal(after, after.active_term, ROOT_KEY_KEY, root)}

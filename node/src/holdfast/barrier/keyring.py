@@ -44,7 +44,10 @@ class BarrierError(Exception):
 
 
 class UnknownTerm(BarrierError):
-    """A value whose key term is not in this keyring. Another server may have rotated the key since."""
+    """An error for a value that was encrypted with a data key (term) that this keyring lacks.
+
+    Another server may have rotated the data key since the keyring was loaded.
+    """
 
 
 def encrypt_value(cipher: AESGCM, term: int, key: str, plaintext: Buffer) -> bytes:
@@ -72,7 +75,7 @@ def decrypt_value(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> byte
         raise BarrierError("the stored value has an unknown encryption format version")
     cipher = ciphers.get(term)
     if cipher is None:
-        raise UnknownTerm(f"the keyring has no data key for term {term}")
+        raise UnknownTerm(f"the stored value cannot be decrypted: the keyring has no data key for term {term}")
     try:
         return cipher.decrypt(value[HEADER_SIZE:_BODY], value[_BODY:], aad)
     except InvalidTag:
@@ -110,7 +113,7 @@ class DataKey:
 
     @classmethod
     def new(cls, term: int) -> DataKey:
-        """Return a new random key for `term`, installed now."""
+        """Return a new random data key with the number `term` and the current time as its install time."""
         return cls(term, Key.random(KEY_SIZE), datetime.now(UTC).isoformat().replace("+00:00", "Z"))
 
     def age(self) -> float:
@@ -135,7 +138,10 @@ class DataKey:
 
     @classmethod
     def of_fields(cls, fields: Any, secrets: Sequence[Key]) -> DataKey:
-        """Build a key from the result of `read_secrets`. Raises ValueError, LookupError or TypeError if malformed."""
+        """Build a data key from its stored JSON, as parsed by `read_secrets`.
+
+        Raises ValueError, LookupError or TypeError if malformed.
+        """
         return cls(
             int(fields["Term"]),
             secrets[int(fields["Value"])],
@@ -146,7 +152,9 @@ class DataKey:
 
 
 def write_secrets(fields: dict[str, Any], secrets: Sequence[Key]) -> Key:
-    """Return `fields` as JSON in a wipeable buffer, with `secrets` replacing the placeholders in order."""
+    """Encode `fields` as JSON in a buffer that can be zeroed, replacing its placeholders with the keys in `secrets`
+    (base64).
+    """
     text = json.dumps(fields).encode()
     pieces = [secret.base64() for secret in secrets]
     plaintext = Key(len(text) + sum(len(piece) - 1 for piece in pieces))
@@ -162,9 +170,10 @@ def write_secrets(fields: dict[str, Any], secrets: Sequence[Key]) -> Key:
 
 
 def read_secrets(plaintext: Key) -> tuple[Any, list[Key]]:
-    """Parse JSON and return the object and its secrets. In the object, each secret is replaced by its index.
+    """Parse JSON that contains encryption keys, and return the object and the list of those keys.
 
-    The secrets in `plaintext` are overwritten. Raises ValueError if it is malformed.
+    In the object, each key is replaced by its index in the list. The keys in `plaintext` are overwritten. Raises
+    ValueError if it is malformed.
     """
     secrets: list[Key] = []
     for number, found in enumerate(_SECRET.finditer(plaintext)):
@@ -195,7 +204,9 @@ class RotationConfig:
 
     @classmethod
     def of_fields(cls, fields: Any) -> RotationConfig:
-        """Build the settings from their stored form, defaulting missing values and clamping those out of range."""
+        """Build the key rotation settings from their stored JSON, defaulting missing values and clamping those out of
+        range.
+        """
         if not isinstance(fields, dict):
             return cls()
         uses, interval = int(fields.get("MaxOperations") or MAX_KEY_USES), int(fields.get("Interval") or 0) / 10**9
@@ -241,7 +252,9 @@ class Keyring:
         return self.rotated().rooted(Key.random(KEY_SIZE))
 
     def counted(self, encryptions: int) -> Keyring:
-        """Return a copy of the keyring with the active key's use count set to `encryptions`."""
+        """Return a copy of the keyring that records `encryptions` as the number of values encrypted with the active
+        data key.
+        """
         known = self.keys | {self.active_term: replace(self.active, encryptions=encryptions)}
         return Keyring(self.root_key, list(known.values()), self.rotation)
 
@@ -254,7 +267,7 @@ class Keyring:
         return Keyring(root_key, list(self.keys.values()), self.rotation)
 
     def encrypt(self, key: str, plaintext: Buffer) -> bytes:
-        """Encrypt a value with the active key, without counting the use."""
+        """Encrypt a value with the active data key, without adding to that key's count of encryptions."""
         return encrypt_value(self.ciphers[self.active_term], self.active_term, key, plaintext)
 
     def decrypt(self, key: str, value: bytes) -> bytes:

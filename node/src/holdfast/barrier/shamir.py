@@ -33,12 +33,12 @@ _EXP, _LOG = _tables()
 
 
 def multiply(a: int, b: int) -> int:
-    """Return the product of two field elements (0..255)."""
+    """Return the product of two bytes in the finite field GF(2^8)."""
     return _EXP[_LOG[a] + _LOG[b]] if a and b else 0
 
 
 def divide(a: int, b: int) -> int:
-    """Return the quotient of two field elements. Raises ShamirError if `b` is 0."""
+    """Return `a` divided by `b` in the finite field GF(2^8). Raises ShamirError if `b` is 0."""
     if not b:
         raise ShamirError("division by zero")
     return _EXP[_LOG[a] - _LOG[b] + 255] if a else 0
@@ -82,7 +82,7 @@ def combine(parts: Sequence[Buffer]) -> Key:
         raise ShamirError("all parts must be the same length")
     xs = [part[-1] for part in parts]
     if 0 in xs:
-        raise ShamirError("invalid part: its last byte is zero")
+        raise ShamirError("invalid key share: its last byte is zero")
     if len(set(xs)) != len(xs):
         raise ShamirError("duplicate part detected")
     weights = []

@@ -153,7 +153,7 @@ class Client:
                 )
         for header in settings.headers:
             if not _HEADER.fullmatch(header):
-                raise ClientError("-header takes NAME=VALUE, and no name that begins with X-Vault-; nothing was sent")
+                raise ClientError("-header takes NAME=VALUE, and NAME must not begin with X-Vault-; nothing was sent")
         self.settings = settings
         self._options: dict[str, Any] = {"timeout": urllib3.Timeout(settings.timeout), "retries": False}
         if parts.scheme == "https":
@@ -283,7 +283,9 @@ class Client:
     def _show(self, method: str, url: str, headers: Mapping[str, str], body: Any) -> NoReturn:
         """Print the request as a curl command and exit. Raise ClientError if the body is a file."""
         if not isinstance(body, bytes | None):
-            raise ClientError("a file is not sent by -output-curl-string: use curl --data-binary @FILE")
+            raise ClientError(
+                "-output-curl-string cannot print a request that uploads a file: use curl --data-binary @FILE"
+            )
         mine = self.settings
         options = {
             "--cacert": mine.ca_cert,
@@ -394,8 +396,15 @@ def _tls(settings: Settings) -> dict[str, Any]:
     if settings.client_cert:
         try:
             context.load_cert_chain(settings.client_cert, settings.client_key or None, password=lambda: b"")
-        except (OSError, ssl.SSLError, ValueError):
-            raise ClientError(f"cannot use the client certificate {settings.client_cert}") from None
+        except (OSError, ValueError) as error:
+            # OpenSSL's own messages, such as "PEM lib", do not say what is wrong.
+            reason = "they are not a PEM certificate and its unencrypted key"
+            if isinstance(error, OSError) and not isinstance(error, ssl.SSLError):
+                reason = error.strerror or reason
+            key = settings.client_key or settings.client_cert
+            raise ClientError(
+                f"cannot use the client certificate {settings.client_cert} with the key in {key}: {reason}"
+            ) from None
     options: dict[str, Any] = {"ssl_context": context}
     if settings.skip_verify:
         options |= {"cert_reqs": ssl.CERT_NONE, "assert_hostname": False}

@@ -49,7 +49,7 @@ def _without_values(flags: dict[str, str], arguments: Sequence[str]) -> Iterator
         elif value.lower() in _TRUE:
             yield name
         elif value.lower() not in _FALSE:
-            raise click.UsageError(f"{name} is true or false, not {value}")
+            raise click.UsageError(f"the option {name} must be true or false, not {value}")
         elif flags[name]:
             yield flags[name]
 

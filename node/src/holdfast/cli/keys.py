@@ -79,8 +79,8 @@ class _RekeyClient:
     def submit(self, body: dict[str, Any], *, sealed: bool) -> dict[str, Any]:
         """Submit a current unseal or recovery key to the rekey, and return the server's response.
 
-        With `sealed`, ask for the stored response of the last rekey instead. If no response arrives, the error explains
-        how to get the new keys again.
+        If the server is `sealed`, fetch the stored response of the last completed rekey instead. If no response
+        arrives, the error explains how to get the new keys again.
         """
         if sealed:
             return dict(self._client.send("PUT", "sys/rotate/last-response", body)["data"])
@@ -92,7 +92,8 @@ class _RekeyClient:
             if error.errors or 0 < error.status < 500:  # The server has said what to do.
                 raise
             raise click.ClickException(
-                f"{error}\n\nIf this was the last key, the new keys may be valid. Keep the old ones, and within a day "
+                f"{error}\n\nIf this was the last key that the rekey needed, the new keys may be valid already. "
+                "Keep the old ones. To get the new ones, within a day "
                 f"give the same key again with -nonce={body['nonce']}."
             ) from None
 

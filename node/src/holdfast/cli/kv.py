@@ -25,7 +25,10 @@ class KvPath:
     version: int
 
     def path(self, kind: str) -> str:
-        """Return the API path. `kind`, such as data or metadata, is used only for version 2."""
+        """Return the API path of this KV secret.
+
+        `kind` is the segment after the mount, such as data or metadata (KV version 2 only).
+        """
         return f"{self.mount}{f'{kind}/' if self.version == 2 else ''}{self.key}".rstrip("/")
 
     def require_version_2(self, what: str) -> None:
@@ -64,7 +67,9 @@ def kv() -> None:
 
 
 def _command(name: str, help_text: str, *parameters: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a decorator that registers a kv command and passes it the resolved PATH."""
+    """Return a decorator that registers a `holdfast kv` subcommand and passes it the PATH argument, split into mount
+    and key.
+    """
 
     def add(function: Callable[..., None]) -> Callable[..., None]:
         def run(client: Client, path: str | None, mount: str, **given: Any) -> None:
@@ -185,7 +190,8 @@ def _on_versions(name: str, help_text: str) -> None:
         place.require_version_2(name)
         if not versions:
             raise click.ClickException(
-                f"the versions are missing: give -versions=1,2 (holdfast kv metadata get {place.mount}{place.key})"
+                f"the versions are missing: give -versions=1,2, for example. "
+                f"To list the secret's versions: holdfast kv metadata get {place.mount}{place.key}"
             )
         path = place.path(name)
         printer.answer(client.put(path, {"versions": _numbers(versions)}) or {}, f"Success! Data written to: {path}")
@@ -321,7 +327,7 @@ def _heading(title: str, path: str) -> None:
 
 
 def _section(printer: Printer, title: str, values: Mapping[str, Any]) -> None:
-    """Print a title as wide as bao prints it, followed by a table."""
+    """Print one section of a `kv` command's output: a title line in bao's layout, followed by a table of `values`."""
     click.echo(_line(title, max(map(len, values), default=0) + len("    Value")))
     printer.mapping(values)
 

@@ -14,9 +14,11 @@ FOLDER = Path("/etc/holdfast")  # The collection puts each instance's configurat
 
 
 def settings() -> dict[str, str]:
-    """Return the `address` and `ca_bytes` of the only local server, or of the instance `default`.
+    """Return the API `address` and trusted certificates (`ca_bytes`) of the holdfast server that is installed on this
+    host.
 
-    Return {} if none is readable.
+    If there are several, the instance named `default` is used. Return {} if its configuration is unreadable or has no
+    address.
     """
     found = list(FOLDER.glob("*/holdfast.hcl"))
     path = found[0] if len(found) == 1 else FOLDER / "default" / "holdfast.hcl"

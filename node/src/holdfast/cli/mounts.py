@@ -80,7 +80,10 @@ def _body(settings: dict[str, Any]) -> dict[str, Any]:
 
 
 def _new(kind: str, local: bool, settings: dict[str, Any]) -> dict[str, Any]:
-    """Return the request body for a new mount, which has most settings under `config`."""
+    """Return the request body that enables a secrets engine or auth method.
+
+    Most settings go into its `config` object.
+    """
     config = _body(settings)
     beside: dict[str, Any] = {name: config.pop(name) for name in ("description", "options") if name in config}
     return {"type": kind, "local": local, "config": config, **beside}

@@ -47,7 +47,7 @@ def _is_text(word: str) -> bool:
 
 def _whole(word: str) -> dict[str, Any]:
     if word != "-" and not word.startswith("@"):
-        raise click.ClickException(f"{word} is neither key=value nor @FILE with JSON")
+        raise click.ClickException(f"the argument {word} is neither key=value nor @FILE with JSON")
     name = "standard input" if word == "-" else word[1:]
     try:
         found = numbers.decode(_read(word).encode())

@@ -241,6 +241,6 @@ def autopilot_set(client: Client, **given: Any) -> None:
     """Change the given settings; the others are left unchanged."""
     body = {name: value for name, value in given.items() if value is not None}
     if not body:
-        raise click.UsageError("give at least one setting to change")
+        raise click.UsageError("give at least one autopilot setting to change")
     client.put("sys/storage/raft/autopilot/configuration", body)
     click.echo("Success! Autopilot configuration updated.")

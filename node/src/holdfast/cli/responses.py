@@ -34,9 +34,9 @@ class Printer:
             click.echo(text)
 
     def answer(self, answer: Mapping[str, Any], done: str = "") -> None:
-        """Print the response or the requested field, or `done` if the response is empty.
+        """Print an API response, or only its field that `-field` names.
 
-        Raise ClickException if the field is missing.
+        If the response is empty, print the message `done`. Raise ClickException if the field is missing.
         """
         if self.field and answer:
             self.value(_fields(answer))
@@ -53,7 +53,10 @@ class Printer:
             self.done(done)
 
     def value(self, values: Mapping[str, Any]) -> None:
-        """Print the requested field, with a newline only on a terminal. Raise ClickException if it is missing."""
+        """Print the value that `-field` names, with a final newline only on a terminal.
+
+        Raise ClickException if it is missing.
+        """
         if values.get(self.field) is None:
             raise click.ClickException(f"the response has no field {self.field}")
         value = values[self.field]
@@ -110,7 +113,9 @@ def warn(answer: Mapping[str, Any]) -> None:
 
 
 def wrapped(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the wrapping information of a response under the names that -field uses, or {} if it is not wrapped."""
+    """Return the details of a response's wrapping token, keyed by the names that `-field` accepts, or {} if it has
+    none.
+    """
     info = answer.get("wrap_info")
     if not info:
         return {}
@@ -148,7 +153,7 @@ def _auth(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _fields(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """Return all values that -field can select."""
+    """Return all values of an API response that the `-field` option can select, by name."""
     if wrapping := wrapped(answer):
         return wrapping
     data = answer.get("data") or {}

@@ -109,7 +109,9 @@ def _decode(encoded: str, otp: str) -> str:
         data = base64.b64decode(encoded.strip() + "=" * (-len(encoded.strip()) % 4), validate=True)
         return bytes(a ^ b for a, b in zip(data, otp.encode(), strict=True)).decode()
     except ValueError:
-        raise click.ClickException("this token was not encoded with this -otp") from None
+        raise click.ClickException(
+            "the root token cannot be decoded: it is damaged, or was not encoded with this -otp"
+        ) from None
 
 
 def _one(name: str, value: str, form: str) -> None:

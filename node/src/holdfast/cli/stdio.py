@@ -18,7 +18,11 @@ def read_all() -> str:
 
 
 def read_line() -> str:
-    """Return one line of standard input, stripped of whitespace. Raise ClickException like `read_all`."""
+    """Return one line of standard input, stripped of whitespace.
+
+    Raise ClickException if standard input is closed, unreadable or not UTF-8, or if this command has already read from
+    it.
+    """
     return _text(line=True).strip()
 
 

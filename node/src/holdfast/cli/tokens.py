@@ -191,7 +191,7 @@ def login(
 def _by_token(client: Client, words: tuple[str, ...]) -> dict[str, Any]:
     """Look up a token, and return its properties as a login response. Raise ClickException on failure."""
     if words and words[0].startswith(("username=", "password=")):  # Do not send a password as a token.
-        raise click.UsageError("a name and a password need -method=userpass")
+        raise click.UsageError("logging in with a username and a password needs -method=userpass")
     given = _given(words[0].removeprefix("token=")) if words else ""
     given = given or click.prompt("Token (will be hidden)", hide_input=True, err=True).strip()
     found = client.with_settings(token=given).get("auth/token/lookup-self")["data"]

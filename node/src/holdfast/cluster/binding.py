@@ -36,12 +36,12 @@ def challenge_aad(cluster_id: str, node_id: str, public_key: bytes, ca_pem: str)
 
 
 def digest(*messages: Mapping[str, Any]) -> bytes:
-    """Return the SHA-256 of the messages, independent of their JSON formatting."""
+    """Return one SHA-256 hash over the given join messages, independent of their JSON formatting."""
     return hashlib.sha256(packed(*map(_canonical, messages))).digest()
 
 
 def without(message: Mapping[str, Any], *names: str) -> dict[str, Any]:
-    """Return a copy of the message without the named fields."""
+    """Return a copy of a join message without the named fields."""
     return {name: value for name, value in message.items() if name not in names}
 
 

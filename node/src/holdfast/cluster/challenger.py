@@ -148,9 +148,9 @@ class Challenger:
         now = clock.now()
         self._answered = {known: end for known, end in self._answered.items() if end > now}
         if now - issued > LIFETIME:
-            raise ApiError(400, f"{REFUSED}: its challenge is older than {LIFETIME / 60:.0f} minutes")
+            raise ApiError(400, f"{REFUSED}: the join challenge is older than {LIFETIME / 60:.0f} minutes")
         if ticket in self._answered:
-            raise ApiError(400, f"{REFUSED}: its challenge was answered before")
+            raise ApiError(400, f"{REFUSED}: the join challenge was answered before, and works only once")
         self._answered[ticket] = issued + LIFETIME
         return secret
 

@@ -93,7 +93,9 @@ class Joiner:
 
     @property
     def begun(self) -> bool:
-        """Return whether this process has started the second phase of a join, and that attempt has not failed."""
+        """Return whether this server has started to answer a join challenge (phase two of a join), and has not failed
+        at it.
+        """
         return self._arrival is not None
 
     @property
@@ -300,7 +302,7 @@ class Joiner:
     # -- phase two
 
     async def answer(self, used: Seal, *, kept: bool = True) -> None:
-        """Answer the challenge in the background, using the seal `used`.
+        """Decrypt the leader's join challenge with the seal `used`, and complete the join in the background.
 
         This waits briefly for the cluster's data, so that a rejection reaches the caller. If `kept` is True, the
         challenge is kept after a failure and can be answered again with other unseal keys.
@@ -362,7 +364,10 @@ class Joiner:
         await self._arrived(used)
 
     async def _complete_later(self, used: Seal) -> None:
-        """Restart a retrying join whose leader was lost between the phases, without needing the unseal keys again."""
+        """Retry a join whose leader was lost between its two phases, requesting new challenges until it completes.
+
+        They are decrypted with the seal `used`, so the unseal keys need not be entered again.
+        """
         while True:
             await asyncio.sleep(_RETRY_DELAY_S)
             try:

@@ -47,7 +47,7 @@ class Challenge:
 
     @property
     def usable(self) -> bool:
-        """Return whether the challenge is unanswered and not about to expire."""
+        """Return whether this join challenge is still unanswered and not about to expire."""
         return not self.answered and clock.now() - self.asked < _MAX_CHALLENGE_AGE_S
 
     async def open(self, seal: Seal) -> bytes:
@@ -81,7 +81,7 @@ class ChallengeClient:
         return challenge
 
     async def ask(self, client: RemoteClient, non_voter: bool) -> Challenge:
-        """Request a challenge from one server. Raises JoinError."""
+        """Request a join challenge from one server of the cluster. Raises JoinError."""
         node_id, asked = self._cluster.node_id, clock.now()
         key_pem, csr = new_request(node_id)
         public_key = public_bytes(csr)
@@ -124,7 +124,10 @@ class _Round:
         self._failures: list[JoinFailure] = []
 
     async def run(self) -> Challenge:
-        """Return the first challenge, or raise JoinError once every candidate has failed."""
+        """Ask all candidate servers for a join challenge in parallel, and return the first.
+
+        Raises JoinError if all of them fail.
+        """
         for params in self._candidates:
             if params.address or not params.auto_join:
                 self._start(self._given(params))

@@ -36,7 +36,7 @@ def fingerprint(pem: str) -> str:
 def missing(
     mark: str, servers: set[str], holdings: Mapping[str, CertificateFingerprints], *, signed: bool
 ) -> list[str]:
-    """Return the servers that have not reported trusting the CA with fingerprint `mark`.
+    """Return the servers that have not yet told the leader that they trust the CA with the fingerprint `mark`.
 
     If `signed` is True, return those that have not reported a certificate signed by it instead.
     """
@@ -142,7 +142,8 @@ class CaRotation:
         return True
 
     def _required_leader(self, mark: str, holdings: Mapping[str, CertificateFingerprints]) -> str:
-        """Return the server that must take over as leader to finish the rotation, or "" if this one can.
+        """Return the server that must take over as leader to finish the CA rotation, or "" if this server can finish
+        it.
 
         A server that joined during the rotation has a certificate from the new CA. If it leads, a server that was
         offline and does not trust that CA yet rejects it, and so can never learn of the new CA.
@@ -154,7 +155,11 @@ class CaRotation:
         return next((voter for voter in voters if voter in holdings and holdings[voter].issuer != mark), "")
 
     def _sign(self, node_id: str, request: str) -> str:
-        """Return a new certificate for a server that needs one, once all servers trust the CA. Otherwise return ""."""
+        """Sign a server's certificate request with the newest cluster CA, and return the certificate (PEM).
+
+        Return "" if the server already has a certificate from that CA, if some server does not trust that CA yet, or if
+        signing is impossible.
+        """
         ca = self._ca()
         if ca is None:
             return ""

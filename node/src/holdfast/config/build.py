@@ -51,7 +51,7 @@ _IN_STORAGE = {
 
 
 def fold(raw: Block) -> Block:
-    """Normalize the case of the setting and block names in one file."""
+    """Convert the known top-level setting and block names of one configuration file to lower case."""
     raw.fold([*TOP, *_BLOCKS, *_OLD_NAMES, *unsupported.TOP])
     return raw
 
@@ -126,10 +126,13 @@ def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple
     for label, block in old:
         seals.append(_seal(label, block, block.where(), environ, warnings))
         if seals[1] is None:
-            raise ConfigError(f"{block.where()}: the seal {SHAMIR} cannot be disabled; remove the block")
+            raise ConfigError(
+                f"{block.where()}: the seal {SHAMIR} cannot be disabled with disabled = true; remove the block"
+            )
         if seals[0] is not None and seals[0].kind == label:
             raise ConfigError(
-                f'{block.where()}: two blocks seal "{label}" are not possible: rotate its key, or migrate through another type'
+                f'{block.where()}: two blocks seal "{label}" are not possible, because a seal migration '
+                "must change the type: rotate its key, or migrate through another type"
             )
     return seals[0], seals[1] if old else None
 

@@ -164,7 +164,9 @@ def _headers(block: Block, warnings: list[str]) -> Headers:
             raise ConfigError(f"{where}: {name} needs a list of strings")
         text = "; ".join(value.strip() for value in values if value.strip())
         if not _HEADER_NAME.fullmatch(name) or not _HEADER_VALUE.fullmatch(text):
-            raise ConfigError(f"{where}: {name} is not a header that can be sent")
+            raise ConfigError(
+                f"{where}: {name} is not a header that can be sent: its name or value has an invalid character"
+            )
         if name.lower().startswith("x-vault-") or not text:
             why = "is reserved" if text else "is empty"
             warnings.append(f"{where}: {name} {why} and is left out")

@@ -45,7 +45,7 @@ def _check_seals(config: Config, source: str) -> None:
                 if file.resolve().is_relative_to(directory.resolve()):
                     raise ConfigError(
                         f"{source}: the key of the seal, {file}, is in the data directory {directory}, so whoever copies the data "
-                        "could read them: keep it elsewhere"
+                        "could decrypt it: keep the key elsewhere"
                     )
 
 
@@ -74,8 +74,9 @@ def _check_listener(listener: Listener, source: str) -> None:
 
 
 def _scheme(listeners: Sequence[Listener], port: int | None) -> str:
-    """Return the scheme for an address that has none: https on port 443, else that of the listener on that port or of
-    the first one.
+    """Return "http" or "https" for an advertised address that was configured without a scheme.
+
+    Port 443 means https. Otherwise the scheme is that of the listener on `port`, or of the first listener.
     """
     listener = next((listener for listener in listeners if listener.address[1] == port), listeners[0])
     return "https" if port == 443 else listener.scheme

@@ -68,16 +68,22 @@ class Machine(Protocol):
     """
 
     def apply(self, index: int, term: int, payload: bytes) -> object:
-        """Apply one REGULAR entry and return the result for its proposer. An exception stops the server."""
+        """Apply one committed log entry that writes data (type REGULAR), and return its result.
+
+        An exception stops the server.
+        """
 
     def begin_snapshot(self, index: int, term: int, configuration: Configuration, configuration_index: int) -> None:
-        """Start writing the current state to a file, and call `Raft.snapshot_saved` when done."""
+        """Start writing the current key-value state to a snapshot file, and call `Raft.snapshot_saved` when done."""
 
     def begin_install(self, snapshot: Snapshot) -> None:
         """Start replacing the key-value state with the contents of `snapshot`. Call `Raft.installed` when done."""
 
     def begin_restore(self, index: int, term: int, restore: RestoreFile) -> None:
-        """Start loading the restore file that the log entry at `index` names. Call `Raft.restored` when done."""
+        """Start replacing the key-value state with the uploaded snapshot that the RESTORE log entry at `index` names.
+
+        Call `Raft.restored` when done.
+        """
 
 
 class Observer(Protocol):

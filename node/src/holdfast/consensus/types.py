@@ -185,7 +185,7 @@ class Snapshot:
     configuration_index: int
 
     def pack(self) -> list[Any]:
-        """Return the fields as a list that msgpack can encode."""
+        """Return the snapshot's metadata as a list that msgpack can encode."""
         return [
             self.index,
             self.term,

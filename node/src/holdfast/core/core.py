@@ -271,7 +271,9 @@ class HoldfastCore(ServingState):
             return  # The unseal keys were correct, and the cluster's data is still arriving.
         config = self.seal_config()
         if config is None:
-            raise ApiError(503, "the cluster's seal configuration has not arrived here yet; try again")
+            raise ApiError(
+                503, "the cluster's seal configuration has not been replicated to this server yet; try again"
+            )
         self.unsealer.check_migration(self.cluster, migrate)
         used = await self.unsealer.add(share, config)
         if used is None:

@@ -23,7 +23,7 @@ _VARIABLE_LENGTH_TYPES = frozenset({str, Number, dict, list})  # Types whose val
 
 
 async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) -> None:
-    """Check the field lengths in `data` against the limits of `route`.
+    """Check that no field of a request (`data`) is longer than its `route` allows.
 
     Bodies of at most MAX_STRING_CHARS bytes need no check.
 
@@ -31,7 +31,10 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
     secrets engine could not store the data.
     """
     if any(len(name) > MAX_STRING_CHARS for name in data):
-        raise ApiError(400, f"the name of a field is too long: it may have {MAX_STRING_CHARS} characters")
+        raise ApiError(
+            400,
+            f"the name of a field is too long: a request's field names may have at most {MAX_STRING_CHARS} characters",
+        )
     if route.stores:
         # The encoded value is at least this long. Allow some extra for the options that are sent with it.
         if value_limit and await exceeds(data, value_limit + MAX_STRING_CHARS):
@@ -46,7 +49,7 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
     if others and await exceeds(others, MAX_COLLECTION_CHARS):
         raise ApiError(
             400,
-            f"the unrecognised fields are too long: they may have {MAX_COLLECTION_CHARS} characters in total",
+            f"the unrecognised fields are too long: a request may have at most {MAX_COLLECTION_CHARS} characters in them",
         )
 
 

@@ -134,7 +134,7 @@ class Request:
                 try:
                     pairs = parse_qsl(self.query.decode("latin-1"), keep_blank_values=True, max_num_fields=MAX_FIELDS)
                 except ValueError:
-                    raise ApiError(400, f"the query has more than {MAX_FIELDS} fields") from None
+                    raise ApiError(400, f"the URL's query has more than {MAX_FIELDS} fields") from None
                 for name, value in pairs:
                     self._query.setdefault(name, []).append(value)
         return self._query

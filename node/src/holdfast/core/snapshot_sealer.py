@@ -81,7 +81,7 @@ class CurrentSeal:
 
 
 async def watch(core: HoldfastCore) -> Check:
-    """Record the valid keys before a restore.
+    """Record the cluster's seal type and its unseal or recovery key before a snapshot restore.
 
     Return a function to call after the restore. It returns warnings about changed keys and never raises.
     """

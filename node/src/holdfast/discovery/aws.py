@@ -166,14 +166,17 @@ class Aws:
     }
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Return the search for these settings. Raise DiscoveryError if a key is missing or a value is unsupported."""
+        """Return the search for EC2 instances that these `auto_join` settings describe.
+
+        Raise DiscoveryError if a key is missing or a value is unsupported.
+        """
         get = {key: settings.get(key, "") for key in self.keys}
         if get["service"] == "ecs":
             raise DiscoveryError(
                 "service=ecs is not supported: leave service out to find EC2 instances, or use the provider srv"
             )
         if get["service"] not in ("", "ec2"):
-            raise DiscoveryError("service must be ec2, or be left out")
+            raise DiscoveryError("for the provider aws, service must be ec2, or be left out")
         missing = [key for key in ("tag_key", "tag_value") if not get[key]]
         if missing:
             raise DiscoveryError(f"the provider aws needs {' and '.join(missing)}")
@@ -183,7 +186,9 @@ class Aws:
         if bool(get["access_key_id"]) != bool(get["secret_access_key"]):
             raise DiscoveryError("access_key_id and secret_access_key must be given together")
         if get["session_token"] and not get["access_key_id"]:
-            raise DiscoveryError("session_token belongs to access_key_id and secret_access_key: give them too")
+            raise DiscoveryError(
+                "session_token works only together with access_key_id and secret_access_key: give them too"
+            )
         if get["endpoint"] and not get["access_key_id"]:
             # Join requests are unauthenticated, so they must not send the host's own credentials to an address of their
             # choice.

@@ -45,7 +45,7 @@ class Dns:
     keys: ClassVar[Mapping[str, bool]] = {"host": False}
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Return the search for these settings. Raise DiscoveryError if `host` is missing."""
+        """Return the DNS lookup that these `auto_join` settings describe. Raise DiscoveryError if `host` is missing."""
         host = settings.get("host")
         if not host:
             raise DiscoveryError("the provider dns needs host, the DNS name to resolve")

@@ -69,7 +69,10 @@ class _Tokens:
         return match
 
     def key(self, last: str) -> str | None:
-        """Return the next key and consume its equals sign, or return None at the end. `last` is the previous key."""
+        """Read the next `key=` of an `auto_join` expression and return the key, or None at the end.
+
+        `last` is the previous key.
+        """
         match = self._next()
         if match is None:
             if self._at < len(self._text):
@@ -102,7 +105,10 @@ def _broken(last: str) -> str:
 
 
 def _word(match: re.Match[str], key: str) -> str:
-    """Return the unquoted text of a token. An error names `key` instead of quoting the text."""
+    """Return one word of an `auto_join` expression, with its quotes removed and its escapes decoded.
+
+    The word may be a secret, so an error names only the `key` that it belongs to.
+    """
     if match["quoted"] is None:
         return match["text"].strip()
     about = f"the value of {key}" if key else "the expression"

@@ -168,7 +168,10 @@ def pod_address(pod: Mapping[str, Any], host_network: bool) -> str:
 
 
 def _port(pod: Mapping[str, Any], annotation: str, host_network: bool) -> int:
-    """Return the container port that has the annotation as its name, else the annotation as a number, else 0."""
+    """Return the port that a pod's port `annotation` selects, either by the name of a container port or as a number.
+
+    Return 0 if it is neither.
+    """
     for container in _part(pod, "spec").get("containers") or []:
         for port in container.get("ports") or []:
             number = port.get("hostPort" if host_network else "containerPort")
@@ -200,9 +203,10 @@ class K8s:
     }
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Return the search for these settings. Raise DiscoveryError if host_network is invalid.
+        """Return the search for Kubernetes pods that these `auto_join` settings describe.
 
-        Files are read later, in each search, because a token may be renewed at any time.
+        Raise DiscoveryError if host_network is invalid. Files are read later, in each search, because a token may be
+        renewed at any time.
         """
         try:
             host_network = values.boolean(settings.get("host_network", "false"))

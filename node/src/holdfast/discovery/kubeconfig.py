@@ -120,7 +120,7 @@ class _File:
             else ""
         )
         if not token.isascii() or not token.isprintable():
-            raise DiscoveryError(f"the token of {self.path} contains invalid characters")
+            raise DiscoveryError(f"the Kubernetes token of {self.path} contains invalid characters")
         certificate, key = self._pem(user, "client-certificate"), self._pem(user, "client-key")
         if bool(certificate) != bool(key):
             raise DiscoveryError(f"{self.path} must have both of client-certificate and client-key, or none of them")
@@ -135,11 +135,12 @@ class _File:
         except ValueError:
             usable = False
         if not usable:
-            raise DiscoveryError(f"the server of {self.path} is not a URL like https://10.0.0.1:6443")
+            raise DiscoveryError(f"the Kubernetes API server of {self.path} is not a URL like https://10.0.0.1:6443")
         if parts.scheme == "http":
             if token or certificate:
                 raise DiscoveryError(
-                    f"the server of {self.path} is http://, to which no credentials are sent: use https://"
+                    f"the Kubernetes API server of {self.path} is http://, to which no credentials are sent: "
+                    "use https://"
                 )
             return Access(server, None)
         ca, insecure = self._pem(cluster, "certificate-authority"), cluster.get("insecure-skip-tls-verify") is True
@@ -216,4 +217,7 @@ def _load_pair(context: ssl.SSLContext, certificate: str, key: str, path: Path) 
             # An empty password keeps OpenSSL from prompting for that of an encrypted key.
             context.load_cert_chain(pair, password=bytes)
         except (ssl.SSLError, ValueError):
-            raise DiscoveryError(f"client-certificate and client-key of {path} cannot be used together") from None
+            raise DiscoveryError(
+                f"client-certificate and client-key of {path} cannot be used together: "
+                "they do not match, or one is damaged or encrypted"
+            ) from None

@@ -71,7 +71,10 @@ class Announced:
             await zeroconf.async_close()
 
     def _open_questions(self, cache: DNSCache) -> Iterator[tuple[str, int]]:
-        """Yield the name and type of each record that is still missing. The list of instances is always queried again."""
+        """Yield the name and type of each mDNS record that still has to be queried to find the service's addresses.
+
+        The list of the service's instances is always queried again.
+        """
         yield self.service, _PTR
         for instance in self._instances(cache):
             services = list(_services(cache, instance))
@@ -131,7 +134,10 @@ class Mdns:
     keys: ClassVar[Mapping[str, bool]] = {"service": False, "domain": False, "timeout": False, "v4": False, "v6": False}
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Return the search for these settings. Raise DiscoveryError if the service is missing or a value is invalid."""
+        """Return the mDNS search that these `auto_join` settings describe.
+
+        Raise DiscoveryError if the service is missing or a value is invalid.
+        """
         service = settings.get("service", "").strip(".")
         domain = settings.get("domain", "local").strip(".")
         if not service:
@@ -147,7 +153,7 @@ class Mdns:
             raise DiscoveryError(f"timeout must be a duration such as 5s, of at most {MAX_TIMEOUT_S:g}s")
         v4, v6 = (_switch(settings, key) for key in ("v4", "v6"))
         if not v4 and not v6:
-            raise DiscoveryError("v4 and v6 are both false, so that no address could be found: leave one of them out")
+            raise DiscoveryError("v4 and v6 are both false, so mdns could find no address: leave one of them out")
         return Announced(name, seconds, v4, v6)
 
 

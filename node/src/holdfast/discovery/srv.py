@@ -61,7 +61,10 @@ class Srv:
     keys: ClassVar[Mapping[str, bool]] = {"service": False, "proto": False, "domain": False}
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Return the search for these settings. Raise DiscoveryError if a key is missing or the domain name is invalid."""
+        """Return the SRV lookup that these `auto_join` settings describe.
+
+        Raise DiscoveryError if a key is missing or the domain name is invalid.
+        """
         missing = [key for key in ("service", "domain") if not settings.get(key)]
         if missing:
             raise DiscoveryError(f"the provider srv needs {' and '.join(missing)}")

@@ -189,10 +189,12 @@ class Kv2(BackendType):
     async def _change(self, path: str, change: Change) -> Response | None:
         """Read a secret's metadata, let `change` plan the write, and commit it if nothing has changed in between.
 
-        `change` returns None if there is nothing to do. After a conflict it is called again, so it repeats any
-        check-and-set. If it returns None or raises, it is called again after a read barrier. Without a commit, nothing
-        else proves that this server is still the leader, and a deposed leader would decide on stale data. Raises
-        ApiError 409 after repeated conflicts.
+        After a conflict with another write, `change` is called again, so it repeats any check-and-set. Raises ApiError
+        409 after repeated conflicts.
+
+        `change` returns None if there is nothing to do. The first time that it returns None or raises ApiError, it is
+        retried after a read barrier; a second such result is final. Without a commit, only the barrier proves that this
+        server is still the leader and did not decide on stale data.
         """
         key = "metadata/" + path
         async with self._queues.turn(path):

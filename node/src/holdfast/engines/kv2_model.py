@@ -67,7 +67,7 @@ class Config:
         ]
 
     def to_bytes(self) -> bytes:
-        """Serialise the settings for storage."""
+        """Serialise the settings of a KV version 2 mount for storage."""
         return stored.encode(
             {
                 **self.more,
@@ -80,7 +80,7 @@ class Config:
 
     @classmethod
     def from_bytes(cls, value: bytes) -> Config:
-        """Parse settings that `to_bytes` has serialised."""
+        """Parse the settings of a KV version 2 mount that `to_bytes` has serialised."""
         return _from_stored(cls, _CONFIG, stored.decode(value))
 
 
@@ -100,19 +100,19 @@ class Version:
     more: tuple[Any, ...] = ()  # Unknown fields written by a later version. They are preserved.
 
     def gone(self) -> bool:
-        """Return whether the version is currently deleted or destroyed."""
+        """Return whether this version of a secret is currently deleted or destroyed."""
         if self.destroyed or self.deleted:
             return True
         return bool(self.deletion_time) and datetime.fromisoformat(self.deletion_time) <= datetime.now(UTC)
 
     def record(self) -> tuple[Any, ...]:
-        """Return the version as the tuple that is stored."""
+        """Return the times and deletion flags of this version of a secret, as the tuple that is stored in its metadata."""
         marks = self.destroyed * _DESTROYED | self.deleted * _DELETED
         return self.created_time, self.deletion_time, marks, *self.more
 
     @classmethod
     def from_record(cls, created_time: str, deletion_time: str, marks: int, *more: Any) -> Version:
-        """Build a version from the tuple that `record` returned."""
+        """Build a version of a secret from the stored tuple that `record` returned."""
         return cls(created_time, deletion_time, bool(marks & _DESTROYED), bool(marks & _DELETED), more)
 
     def as_dict(self) -> dict[str, Any]:
@@ -194,7 +194,7 @@ class Metadata:
         }
 
     def apply(self, data: dict[str, Any]) -> None:
-        """Update the settings from a request's `data`. Raises ApiError 400 for invalid values.
+        """Update a KV secret's metadata settings from a request's `data`. Raises ApiError 400 for invalid values.
 
         As in OpenBao, null resets a field to 0, false or empty, but leaves a duration unchanged.
         """
@@ -247,7 +247,7 @@ class Found:
     custom_metadata: dict[str, str] | None
 
     def about(self) -> dict[str, Any]:
-        """Return the API's `metadata` object for this version."""
+        """Return the API's `metadata` object for this version of a KV secret."""
         return _about(self.number, self.version, self.custom_metadata)
 
 

@@ -94,7 +94,9 @@ class StepWatchdog:
             self._collected += time.thread_time() - self._collecting
 
     def _sample_stacks(self) -> None:
-        """Keep sampling the stack of any step that has used more than half of its limit."""
+        """Run in a background thread, and record the stack of any event loop callback that has used half of its CPU
+        time limit.
+        """
         while True:
             time.sleep(self._limit / 4)
             began = self._began

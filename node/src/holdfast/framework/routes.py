@@ -62,7 +62,7 @@ class MountRoute(PathSpec[Handler]):
     login: bool = False
 
     def caseless_segment(self) -> int | None:
-        """Return the index of the case-insensitive path segment, or None if there is none."""
+        """Return the position of the segment in this route's path that ignores case, such as a role name, or None."""
         return next((at for at, part in enumerate(self.path.split("/")) if part[1:] in self.caseless), None)
 
 

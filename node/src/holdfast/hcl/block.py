@@ -33,7 +33,8 @@ class Block(dict[str, Any]):
         return f"{self.source}:{line}" if line else self.source
 
     def fold(self, names: Iterable[str]) -> None:
-        """Rename the keys that match one of `names` ignoring case, since OpenBao reads most settings that way.
+        """Convert this configuration block's keys to lower case if they are among `names`, since OpenBao ignores the
+        case of most settings.
 
         If a setting appears in two spellings, the last value counts. Blocks accumulate.
         """

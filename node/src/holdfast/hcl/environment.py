@@ -31,9 +31,10 @@ def lookup(environ: Mapping[str, str], name: str) -> tuple[str, str] | None:
 
 
 def overrides(environ: Mapping[str, str], table: Mapping[str, str]) -> dict[str, tuple[str, str]]:
-    """Return the variable name and value for each setting in `table` that the environment sets.
+    """Return the configuration settings that environment variables set, each with the variable's name and value.
 
-    The first matching variable wins.
+    `table` maps variable names, without BAO_ or VAULT_, to settings. If several variables set one setting, the first in
+    `table` wins.
     """
     found: dict[str, tuple[str, str]] = {}
     for name, key in table.items():

@@ -38,7 +38,9 @@ class _Entry:
     last: int = 0
 
     def text(self, head: int = 0, value: int = 0) -> str:
-        """Return the entry's lines, with its head and value padded to these widths."""
+        """Return this HCL attribute or block as text with its comments, padding its key and value to the widths `head`
+        and `value`.
+        """
         if not self.head:
             return "\n".join(self.above)
         behind = f"{self.value:{value}} {self.behind}" if self.behind else self.value
@@ -62,7 +64,7 @@ def formatted(text: str) -> str:
 
 
 def _apart(entry: _Entry, after: _Entry | None) -> bool:
-    """Return whether an empty line separates two top-level entries."""
+    """Return whether the formatted HCL needs an empty line between the top-level `entry` and the one `after` it."""
     empty = all(one is not None and not one.above and one.value == "{}" for one in (entry, after))
     return after is not None and not (empty and after.line == entry.line + 1)
 
@@ -108,7 +110,9 @@ class _Reader:
         return token
 
     def entries(self) -> list[_Entry]:
-        """Read entries up to a closing brace or the end of the text, without consuming that token."""
+        """Read HCL attributes, blocks and comments up to a closing brace, which is not consumed, or the end of the
+        text.
+        """
         found: list[_Entry] = []
         above: list[_Token] = []
         while True:

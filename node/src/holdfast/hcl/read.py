@@ -15,9 +15,10 @@ Reader = Callable[[Any], Any]
 def scalars(
     block: Block, readers: Mapping[str, Reader], env: Mapping[str, tuple[str, str]] | None = None
 ) -> dict[str, Any]:
-    """Return the validated values of the keys in `readers`. The environment overrides the block.
+    """Read and validate settings of a configuration block.
 
-    An empty string counts as unset if the key's reader rejects it.
+    `readers` maps each setting to the function that parses it, and a value in `env` overrides the block's. An empty
+    string counts as unset if the key's reader rejects it.
     """
     found: dict[str, Any] = {}
     for key, reader in readers.items():

@@ -49,11 +49,11 @@ def expand(text: str, known: Callable[[], Interfaces] = interfaces) -> str:
     def replace(match: re.Match[str]) -> str:
         value = _evaluate(match[1], known())
         if not isinstance(value, str):
-            raise ValueError(f'the template {match[0]} needs an attribute at its end, such as | attr "address"')
+            raise ValueError(f'the address template {match[0]} needs an attribute at its end, such as | attr "address"')
         if not value:
             raise ValueError(f"the template {match[0]} finds no address on this host")
         if " " in value:
-            raise ValueError(f"the template {match[0]} finds several addresses: {value}")
+            raise ValueError(f"the template {match[0]} finds several addresses: {value}; it must find exactly one")
         # An IPv6 address needs brackets before a port.
         bare = ":" in value and text[match.end() : match.end() + 1] == ":"
         return f"[{value}]" if bare else value
@@ -71,7 +71,7 @@ def _evaluate(text: str, all_of_them: Interfaces) -> Any:
     for index, (name, *arguments) in enumerate(_calls(text)):
         function = (_FILTERS if index else _SOURCES).get(name)
         if function is None:
-            raise ValueError(f"the template function {name} is not supported here")
+            raise ValueError(f"the template function {name} is not supported at this place in an address template")
         try:
             value = function(*arguments, value if index else all_of_them)
         except (TypeError, AttributeError):
@@ -99,7 +99,7 @@ def _calls(text: str) -> list[list[str]]:
                 re.sub(r"\\(.)", r"\1", quoted) if quoted is not None else raw if raw is not None else word
             )
     if not all(calls):
-        raise ValueError("an address template is not complete")
+        raise ValueError("an address template is not complete: a function is missing in its {{ … }}")
     return calls
 
 
@@ -149,9 +149,11 @@ def _matching(selector: str, text: str, found: Interfaces) -> Interfaces:
     elif selector in ("rfc", "rfcs"):
         table = {name: lambda item, networks=networks: _within(item, networks) for name, networks in _RFC.items()}  # type: ignore[misc]
     else:
-        raise ValueError(f'addresses cannot be picked by "{selector}"')
+        raise ValueError(f'an address template cannot include or exclude addresses by "{selector}"')
     if unknown := [part for part in parts if part not in table]:
-        raise ValueError(f'there is no {selector} "{unknown[0]}"; use one of {", ".join(table)}')
+        raise ValueError(
+            f'an address template cannot select by the {selector} "{unknown[0]}"; use one of {", ".join(table)}'
+        )
     return [item for item in found if any(table[part](item) for part in parts)]
 
 
@@ -178,14 +180,14 @@ def _sort(text: str, found: Interfaces) -> Interfaces:
     for clause in reversed(text.lower().split(",")):
         order = _ORDERS.get(clause.strip().lstrip("+-"))
         if order is None:
-            raise ValueError(f'addresses cannot be sorted by "{clause}"')
+            raise ValueError(f'an address template cannot sort by "{clause}"')
         found = sorted(found, key=order, reverse=clause.strip().startswith("-"))
     return found
 
 
 def _attribute(name: str, item: Interface) -> str:
     if name.lower() not in ("address", "name"):
-        raise ValueError(f'an address has no attribute "{name}" here; use address or name')
+        raise ValueError(f'an address template cannot use the attribute "{name}"; use address or name')
     return str(item.address.ip) if name.lower() == "address" else item.name
 
 

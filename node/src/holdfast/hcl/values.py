@@ -81,7 +81,7 @@ def host_port(value: str, default_port: int | None = None) -> tuple[str, int]:
         raise ValueError("an address such as 10.0.0.1:8200 is expected")
     if port is None:
         if default_port is None:
-            raise ValueError("the port is missing, as in 10.0.0.1:8200")
+            raise ValueError("the port is missing from the address; write it as in 10.0.0.1:8200")
         port = default_port
     return parts.hostname or "", port
 
@@ -107,7 +107,9 @@ def url(value: str, default_port: int) -> tuple[str, str, int | None]:
         raise ValueError("the address must begin with https:// or http://")
     rest = rest.rstrip("/")
     if "/" in rest:
-        raise ValueError("the address must end after its port: clients are sent there with the path of their request")
+        raise ValueError(
+            "the address must end after its port, because redirects append the path of the client's request"
+        )
     host, port = host_port(rest, 0)
     return scheme.lower(), host, port or None
 

@@ -78,7 +78,9 @@ class ConnectionSlots:
         self.acceptors: list[Acceptor] = []
 
     def make_room(self) -> bool:
-        """Evict connections from the listener that has the most, so that a flood on one does not affect the others."""
+        """Close idle client connections of the listener that has the most, so that a flood on one does not affect the
+        others.
+        """
         return any(acceptor.make_room() for acceptor in sorted(self.acceptors, key=len, reverse=True))
 
 
@@ -119,7 +121,7 @@ class Acceptor:
         self._ssl = context
 
     def start(self) -> None:
-        """Start listening and accepting."""
+        """Start accepting client connections on this listener's socket."""
         self.sock.listen(_BACKLOG)
         self._spare = _open_spare_descriptor()
         self._loop.add_reader(self.sock, self._accept)
@@ -178,7 +180,9 @@ class Acceptor:
         return release
 
     async def _open(self, connection: socket.socket, address: str, release: Callable[[], None]) -> None:
-        """Pass the connection to a protocol, after the TLS handshake if there is one."""
+        """Set up a newly accepted client connection: do the TLS handshake, if the listener uses TLS, and start serving
+        HTTP on it.
+        """
         tls.connection.set(connection)
         connection.setblocking(False)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -241,9 +245,11 @@ class Acceptor:
         return bool(found)
 
     def _without_descriptor(self, error: OSError) -> None:
-        """Accept and close the next connection with the spare descriptor. Left pending, it would wake the loop forever.
+        """Reject a waiting client when the process is out of file descriptors, by briefly freeing a spare one to accept
+        and close it.
 
-        Other connections are evicted too, because the WAL may need a descriptor.
+        Left pending, the connection would wake the event loop forever. Idle connections are closed too, because the
+        write-ahead log may need a descriptor.
         """
         self._warn(f"a connection was not accepted: {(error.strerror or str(error)).lower()}", "accept")
         self._slots.make_room()

@@ -16,12 +16,12 @@ class Budget:
         self._left = total
 
     def take(self, size: int) -> bool:
-        """Reserve `size` bytes. Return False if not enough are left."""
+        """Reserve `size` bytes of the memory allowance for request bodies. Return False if not enough are left."""
         if size > self._left:
             return False
         self._left -= size
         return True
 
     def give(self, size: int) -> None:
-        """Release `size` reserved bytes."""
+        """Return `size` reserved bytes to the memory allowance for request bodies."""
         self._left += size

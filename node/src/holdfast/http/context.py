@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The pipeline, cluster and settings that a listener uses."""
+"""The objects that all requests of an HTTP listener share: the request pipeline, the cluster and the settings."""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A response cycle that sends head and body in one write. uvicorn uses two writes, which with TLS are two records."""
+"""A variant of uvicorn's request handler that sends a response's headers and body in one write.
+
+uvicorn uses two writes, which with TLS are two records.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,8 @@ from holdfast.http.message import BODILESS
 
 
 class ApiCycle(RequestResponseCycle):
-    """uvicorn's cycle, with a `send` that holds back the head until the first chunk of the body.
+    """uvicorn's handler for one request and response, changed to send the response headers together with the first
+    chunk of the body.
 
     Headers come only from this package and are already valid, so they are not checked again.
     """

@@ -106,7 +106,11 @@ class Exchange:
             self._body.append(piece)
 
     def _take(self, size: int) -> bool:
-        """Reserve memory for `size` more bytes, or return False. Unauthenticated requests have a smaller budget."""
+        """Reserve memory for `size` more bytes of the request body, and return False if the shared allowance is used
+        up.
+
+        Unauthenticated requests have a smaller allowance.
+        """
         context = self._app.context
         if not context.bodies.take(size):
             return False
@@ -228,7 +232,10 @@ class Exchange:
             self._write(self._refusal, early=True)
 
     def enough(self) -> None:
-        """Stop reading a refused body. The connection closes once the earlier responses and the error have been sent."""
+        """Stop reading the body of a rejected request.
+
+        The connection closes once the responses to earlier requests and this request's error have been sent.
+        """
         if self.response_complete:
             self._transport.close()
         else:
@@ -243,8 +250,10 @@ class Exchange:
             self._refusal = reply
 
     def _write(self, reply: Reply, *, early: bool = False) -> None:
-        """Write the response. If `early` is true, the body is still arriving, and is discarded for a while before the
-        connection closes.
+        """Send the HTTP response to the client.
+
+        `early` means that the request body is still arriving. It is then discarded for a while before the connection
+        closes.
         """
         self.response_complete = True
         self.release()

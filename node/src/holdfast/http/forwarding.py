@@ -194,7 +194,7 @@ def request_of(head: bytes) -> Request:
     """Parse the head of a forwarded request on the leader. Raise ApiError 400 if it is malformed."""
     fields = _unpacked(head, 4)
     if fields is None or not all(isinstance(fields[number], str) for number in (0, 1, 3)):
-        raise ApiError(400, "a standby has sent a malformed request")
+        raise ApiError(400, "a standby has sent a malformed request while forwarding it to the leader")
     method, target, headers, remote = fields
     path, _, query = target.partition("?")
     carried = dict(_headers(headers))
@@ -265,7 +265,7 @@ def _pack(context: Context, request: Request) -> bytes:
 def _unpack_response(head: bytes) -> tuple[int, list[tuple[bytes, bytes]]]:
     fields = _unpacked(head, 2)
     if fields is None or type(fields[0]) is not int or not 200 <= fields[0] <= 599:
-        raise OutcomeUnknown("the leader's response is malformed")
+        raise OutcomeUnknown("the leader's response to a forwarded request is malformed")
     return fields[0], _headers(fields[1])
 
 

@@ -53,10 +53,12 @@ class Listener:
         return "http" if self.tls_disable else "https"
 
     def taking_up(self, other: Listener) -> Listener:
-        """Return this listener with the reloadable settings of `other`."""
+        """Return a copy of this listener's settings, with those that can change without a restart taken from `other`."""
         return replace(self, **{name: getattr(other, name) for name in RELOADABLE})
 
     @property
     def without(self) -> frozenset[str]:
-        """Return the names of this listener's enabled settings that turn off an API path or its token check."""
+        """Return the names of the settings with which this listener disables an API path, or lets one be used without a
+        token.
+        """
         return frozenset(name for name in (*_DISABLING_SETTINGS, *_METRICS) if getattr(self, name) is not False)

@@ -93,10 +93,11 @@ class ApiProtocol(HttpToolsProtocol):
 
     @property
     def waiting(self) -> tuple[bool, float] | None:
-        """Return (has had a request, idle since) to rank this connection for eviction, or None if it is busy.
+        """Return how this client connection ranks for being closed when there are too many, or None if it is busy.
 
-        A client that has stopped reading a response, or stopped sending a request, counts as idle after a while. This
-        also applies if the connection is due to close after that response.
+        The result is (whether it has had a request, the time since which it is idle). A client that has stopped reading
+        a response, or stopped sending a request, counts as idle after a while. This also applies if the connection is
+        due to close after that response.
         """
         if self._evicted:
             return None
@@ -147,7 +148,10 @@ class ApiProtocol(HttpToolsProtocol):
         super().connection_lost(exc)
 
     def data_received(self, data: bytes) -> None:
-        """Feed the parser. If a packet holds many requests, parse only a few at a time."""
+        """Pass bytes from the client to the HTTP parser.
+
+        If they hold many pipelined requests, parse only a few at a time.
+        """
         self._active = self.loop.time()
         if self._kept:  # Reading is paused, but this data was already in transit.
             self._kept += data
@@ -166,7 +170,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._take(data)
 
     def _take(self, data: bytes) -> None:
-        """Feed the parser, replacing each LIST or SCAN at the start of a message with GET."""
+        """Pass bytes to the HTTP parser, replacing the request methods LIST and SCAN, which it does not know, with GET."""
         if self._held:
             data, self._held = self._held + data, b""
         # No message can begin inside a body of known length, so large uploads are not searched.
@@ -211,7 +215,9 @@ class ApiProtocol(HttpToolsProtocol):
             self._start_head_timer()
 
     def _feed_tail(self, data: bytes) -> None:
-        """Feed the last chunk, but hold back its end if that may be the start of LIST or SCAN."""
+        """Pass the last received bytes to the HTTP parser, but hold back an ending that may be the start of the method
+        LIST or SCAN.
+        """
         position = 0
         for length in range(min(4, len(data)), 0, -1):
             if data[-length:] in _STARTS:
@@ -415,7 +421,9 @@ class ApiProtocol(HttpToolsProtocol):
         self._rest_if_idle()
 
     def _read_on(self) -> None:
-        """Resume parsing pipelined requests, now that at most one parsed request still waits for its response."""
+        """Resume parsing a client's pipelined HTTP requests, which was paused until the earlier ones had their
+        responses.
+        """
         data, self._kept = self._kept, b""
         if data:
             self.data_received(data)
@@ -423,7 +431,7 @@ class ApiProtocol(HttpToolsProtocol):
             self.flow.resume_reading()
 
     def _rest_if_idle(self) -> None:
-        """Start counting idle time, unless a request is in progress."""
+        """Start the idle timeout of this client connection, unless a request is in progress."""
         # Each connection has one timer instead of one for each request. When it fires early, it waits for the remaining
         # time.
         if self.cycle is None or not self.cycle.response_complete:

@@ -111,7 +111,7 @@ def _of_query(request: Request) -> Operation:
             elif text not in ("false", "0", "f", ""):
                 raise ApiError(400, f"failed to parse {name} query parameter: {text[:20]!r} is not a boolean")
     if len(wanted) > 1:
-        raise ApiError(400, "list and scan exclude each other")
+        raise ApiError(400, "the query parameters list and scan exclude each other")
     return wanted[0] if wanted else Operation.READ
 
 

@@ -56,7 +56,7 @@ class _Parser:
         end = self.position + MAX_SPACE
         self.position = _SPACE.match(self.body, self.position, end).end()  # type: ignore[union-attr]
         if self.position == end:
-            raise ValueError("the document has 1 MiB or more of consecutive whitespace")
+            raise ValueError("the JSON document has 1 MiB or more of consecutive whitespace")
         return self.body[self.position : self.position + 1]
 
     def _expect(self, character: bytes) -> None:
@@ -77,7 +77,7 @@ class _Parser:
         if found is None:
             raise JsonSyntaxError(self.position)
         if len(found[0]) > _MAX_DIGITS:
-            raise ValueError("a number has too many digits")
+            raise ValueError("a number in the JSON document has too many digits")
         return self._plain(found[0], 0)
 
     def _plain(self, text: bytes, shift: int) -> Any:

@@ -116,7 +116,7 @@ def cipher_names(text: str) -> str:
                 raise ValueError
             ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).set_ciphers(known)
         except (ValueError, ssl.SSLError):
-            raise ValueError(f"this server has no cipher suite {name}") from None
+            raise ValueError(f"this server's TLS library has no cipher suite {name}") from None
         found.append(known)
     return ":".join(found)
 

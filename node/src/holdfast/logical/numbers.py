@@ -45,7 +45,7 @@ def parse_float(text: str) -> float | Number:
     """
     value = float(text)
     if math.isinf(value):
-        raise ValueError("a number is out of range")
+        raise ValueError("a JSON number is out of range")
     return value if "e" not in text and repr(value) == text else Number(text)
 
 
@@ -110,7 +110,7 @@ Encoded = msgspec.Raw
 def _default(value: Any) -> msgspec.Raw:
     if isinstance(value, Number):
         return msgspec.Raw(value.text)
-    raise TypeError(f"{type(value).__name__} is not JSON")
+    raise TypeError(f"a value of type {type(value).__name__} cannot be encoded as JSON")
 
 
 _encoder = msgspec.json.Encoder(enc_hook=_default)

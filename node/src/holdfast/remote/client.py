@@ -97,7 +97,7 @@ class TlsMaterial:
         except OSError as error:
             reason = error.strerror or type(error).__name__
             raise TlsMaterialError(
-                f"the certificates cannot be read, because they need a temporary file: {reason}"
+                f"the certificates cannot be read, because no temporary file can be written to pass them to OpenSSL: {reason}"
             ) from None
 
     def _context(self) -> ssl.SSLContext:
@@ -203,7 +203,10 @@ class _Sockets:
         self._cut = False
 
     def add(self, sock: socket.socket) -> None:
-        """Track a new connection. Raises OSError if the call has already ended."""
+        """Track a new socket of this HTTP call, so that `cut` can shut it down.
+
+        Raises OSError if the call has already ended.
+        """
         if self._cut:
             raise OSError("the request was cancelled or timed out before the connection was established")
         self._open.append(sock.dup())
@@ -280,7 +283,9 @@ class RemoteClient:
         except ValueError:
             usable = False
         if not usable:
-            raise RemoteError("the address must be a URL like https://10.0.0.1:8200, without user name, ? and #")
+            raise RemoteError(
+                "the address must be a URL like https://10.0.0.1:8200, without user name, query (?) or fragment (#)"
+            )
         return cls(address, tls, context, unix_socket)
 
     @property
@@ -339,7 +344,7 @@ class RemoteClient:
             if not target.startswith(("http://", "https://")) or target == url:
                 raise RemoteError("the server redirects to no usable address")
             url = target
-        raise RemoteError(f"more than {_MAX_REDIRECTS} redirects")
+        raise RemoteError(f"the remote server responded with more than {_MAX_REDIRECTS} redirects")
 
     def _send(self, url: str, body: bytes, more: Mapping[str, str], sockets: _Sockets) -> tuple[int, Any, bytes]:
         import urllib3  # see `prepare`

@@ -82,7 +82,10 @@ class AwsKmsSettings:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """Return the key's identifier (see `AutoSeal`). It omits the endpoint, which may differ between servers."""
+        """Return the AWS KMS key's identifier, which servers compare (see `AutoSeal`).
+
+        It omits the endpoint, which may differ.
+        """
         return (f"{KIND}/{self.key_id}",)
 
     @property
@@ -119,7 +122,7 @@ class AwsKms:
         """Decrypt a sealed value. KMS finds the right key from the ciphertext. See `Seal.unwrap`."""
         found = _parsed(sealed)
         if not found.wrapped_key:
-            raise WrongSealKey("it was sealed by a Shamir seal or another type of seal")
+            raise WrongSealKey("the value was sealed by a Shamir seal or another type of seal, not by awskms")
         (plaintext,) = await self._ask("decrypt", {"CiphertextBlob": found.wrapped_key}, ("Plaintext",))
         try:
             return decrypt(Key(plaintext), sealed, aad)

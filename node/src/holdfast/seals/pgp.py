@@ -33,7 +33,9 @@ def encrypt(texts: Sequence[str], keys: Sequence[str], option: str) -> list[byte
             certificate = pysequoia.Cert.from_bytes(base64.b64decode(key, validate=True))
             found.append(bytes(pysequoia.encrypt(text.encode(), recipients=[certificate], armor=False)))
         except (binascii.Error, UnicodeEncodeError):
-            raise PgpError(f"key {number} of {option} is not base64: give the binary public key in that form") from None
+            raise PgpError(
+                f"key {number} of {option} is not base64: give the binary PGP public key, encoded in base64"
+            ) from None
         except Exception as error:  # The library raises only generic exceptions.
             raise PgpError(f"key {number} of {option} cannot be used: {str(error).splitlines()[0]}") from None
     return found

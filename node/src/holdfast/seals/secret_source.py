@@ -28,7 +28,10 @@ class SecretSource:
 
     @property
     def file(self) -> Path | None:
-        """Return the path of the file that holds the secret, or None if it is not in a file. Raises NoCredentials."""
+        """Return the path of the file that holds this secret of a seal block, or None if it is not in a file.
+
+        Raises NoCredentials if the path names a systemd credential and this process has none.
+        """
         if not self.text.startswith("file://"):
             return None
         path = self.text.removeprefix("file://")
@@ -43,7 +46,9 @@ class SecretSource:
 
     @property
     def name(self) -> str:
-        """Return the file path or variable name to use in messages, or "" for a literal secret."""
+        """Return the file path or environment variable that holds this secret, for messages, or "" if it is given
+        literally.
+        """
         if (path := self.file) is not None:
             return str(path)
         return self.text.removeprefix("env://") if self.text.startswith("env://") else ""

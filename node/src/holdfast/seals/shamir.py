@@ -70,5 +70,7 @@ def decrypt(kek: Buffer, sealed: bytes, aad: bytes = b"") -> Key:
         raise SealError(f"not a sealed value: {error}") from None
     except (InvalidTag, ValueError):  # ValueError means that the data is too short for a nonce and a tag.
         if info.key_id:
-            raise WrongSealKey(f"it was sealed with the key {info.key_id} of an auto-unseal seal") from None
+            raise WrongSealKey(
+                f"the value was sealed with the key {info.key_id} of an auto-unseal seal, not with unseal keys"
+            ) from None
         raise SealError("cipher: message authentication failed") from None

@@ -50,7 +50,7 @@ class Source:
     mark: str = ""
 
     def read(self) -> Key:
-        """Read and decode the key. Raises ValueError, with a message that never includes the key."""
+        """Read and decode one key of the static seal. Raises ValueError, with a message that never includes the key."""
         return _decoded(self.given.read(), self.given.name or "this text")
 
 
@@ -103,11 +103,11 @@ class Static:
         """Decrypt a sealed value with the current or the previous key. See `Seal.unwrap`."""
         key_id = _key_id(sealed)
         if not key_id:
-            raise WrongSealKey("it was sealed by a Shamir seal or another type of seal")
+            raise WrongSealKey("the value was sealed by a Shamir seal or another type of seal, not by a static seal")
         key = self._keys.get(key_id)
         if key is None:
             raise WrongSealKey(
-                f"it was sealed with the key {key_id}, which this server has neither as current_key nor as previous_key"
+                f"the value was sealed with the key {key_id}, which this server has neither as current_key nor as previous_key"
             )
         try:
             return decrypt(key, sealed, aad)
@@ -117,11 +117,11 @@ class Static:
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
-        """Return whether the value was sealed with the current key."""
+        """Return whether the value was encrypted with the static seal's current key, and not with an earlier one."""
         return _key_id(sealed) == self._current
 
     async def close(self) -> None:
-        """Drop the keys from memory."""
+        """Drop the static seal's keys from memory."""
         self._keys.clear()
 
 
@@ -145,12 +145,15 @@ class StaticSettings:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """Return an identifier, with ID and fingerprint, for each key that could be read. See `AutoSeal`."""
+        """Return an identifier, made of ID and fingerprint, for each static seal key that could be read.
+
+        See `AutoSeal`.
+        """
         return tuple(f"{KIND}/{source.key_id}/{source.mark}" for source in self.sources if source.mark)
 
     @property
     def secret_files(self) -> tuple[Path, ...]:
-        """Return the files that hold the keys. See `AutoSeal`."""
+        """Return the files that hold the static seal's keys. See `AutoSeal`."""
         return tuple(file for source in self.sources if source.mark and (file := source.given.file) is not None)
 
     async def open(self) -> Seal:

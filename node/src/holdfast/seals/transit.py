@@ -91,12 +91,15 @@ class TransitSettings:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """Return the key's identifier (see `AutoSeal`). It omits the address, which may differ between servers."""
+        """Return the transit key's identifier, which servers compare (see `AutoSeal`).
+
+        It omits the address, which may differ.
+        """
         return ("/".join([KIND, *([self.namespace] if self.namespace else []), self.mount_path, self.key_name]),)
 
     @property
     def secret_files(self) -> tuple[Path, ...]:
-        """Return the file that holds the token, if there is one. See `AutoSeal`."""
+        """Return the file that holds the transit seal's token, if there is one. See `AutoSeal`."""
         with contextlib.suppress(NoCredentials):
             if (file := self.token.file) is not None:
                 return (file,)
@@ -147,7 +150,9 @@ class Transit:
         answer = await self._ask("encrypt", {"plaintext": base64.b64encode(data).decode()}, aad)
         text = answer.get("ciphertext")
         if not isinstance(text, str) or text.count(":") != 2:
-            raise SealUnavailable(f"{self._settings.address} responded without a ciphertext")
+            raise SealUnavailable(
+                f"{self._settings.address} responded without a ciphertext to the transit seal's encrypt request"
+            )
         return blob.encode(text.encode(), mark, key_id=self._settings.key_id_prefix + text.split(":")[1])
 
     async def unwrap(self, sealed: bytes, aad: bytes = b"") -> Key:
@@ -155,7 +160,7 @@ class Transit:
         found = _parsed(sealed)
         text = found.ciphertext.decode("utf-8", "replace")
         if text.count(":") != 2:
-            raise WrongSealKey("it was sealed by a Shamir seal or another type of seal")
+            raise WrongSealKey("the value was sealed by a Shamir seal or another type of seal, not by a transit seal")
         if found.iv != _HASH_FIRST:
             return await self._decrypt(text, aad)
         plaintext, expected = await self._decrypt(text, b""), hashlib.sha256(aad).digest()
@@ -168,7 +173,9 @@ class Transit:
         try:
             return Key.from_base64(str(answer["plaintext"])) if answer["plaintext"] else Key()
         except (LookupError, ValueError):
-            raise SealUnavailable(f"{self._settings.address} responded without a plaintext") from None
+            raise SealUnavailable(
+                f"{self._settings.address} responded without a plaintext to the transit seal's decrypt request"
+            ) from None
 
     async def current(self, sealed: bytes) -> bool:
         """Return whether the value was sealed with the latest version of the transit key, which may have been rotated."""
@@ -212,7 +219,7 @@ class Transit:
         return Transient(text) if error.transient else SealUnavailable(text)
 
     async def _call(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        """Send a request to the other cluster.
+        """Send a request to the cluster that holds the transit key.
 
         The token is read for each call, because an agent may replace it in its file.
         """

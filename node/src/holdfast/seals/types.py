@@ -106,7 +106,7 @@ class SealConfig:
     type: str = "shamir"
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the JSON object that OpenBao stores and that `bootstrap/challenge` returns."""
+        """Return the seal configuration as the JSON object that OpenBao stores and that `bootstrap/challenge` returns."""
         return {
             "type": self.type,
             "secret_shares": self.shares,
@@ -165,10 +165,10 @@ async def open_root_key(seal: Seal, sealed: bytes) -> Key:
     try:
         found = _ROOT_KEY.match(plaintext)
         if found is None:
-            raise SealError("the stored keys have an unknown format")
+            raise SealError("the stored root key has an unknown format")
         root_key = Key.from_base64(memoryview(plaintext)[slice(*found.span(1))])
     except ValueError:
-        raise SealError("the stored keys have an unknown format") from None
+        raise SealError("the stored root key has an unknown format") from None
     finally:
         wipe(plaintext)
     if len(root_key) != KEY_SIZE:

@@ -268,7 +268,10 @@ class ArchiveReader:
         return data[len(piece) :]
 
     def _step(self) -> bool:
-        """Consume the next header, member or padding from the buffer. Return False if more data is needed."""
+        """Parse the next tar header, file content or padding of the snapshot archive.
+
+        Return False if more data is needed.
+        """
         buffer = self._buffer
         if self._member == STATE:
             rest = self._take_state(bytes(buffer))

@@ -91,7 +91,10 @@ class _Packed(io.RawIOBase):
         return True
 
     def seek(self, position: int, whence: int = os.SEEK_SET) -> int:
-        """Seek to the start, or to the end to learn the length. Other positions are not supported."""
+        """Seek to the start of the recompressed snapshot, or to its end to learn the length.
+
+        Other positions are not supported.
+        """
         if position or whence == os.SEEK_CUR:
             raise io.UnsupportedOperation("seek")
         if whence == os.SEEK_END:

@@ -57,7 +57,7 @@ class Status:
     warnings: tuple[str, ...] = ()  # about unseal or recovery keys that the restore changed
 
     def body(self) -> dict[str, Any]:
-        """Return the status as an API response body."""
+        """Return the status of the latest snapshot restore as an API response body."""
         return {
             "stage": self.stage,
             "done": self.done,
@@ -242,7 +242,7 @@ class _Sink:
 
     def _check_memory(self) -> None:
         if not self._snapshots.fits(self._size, self._entries):
-            raise NoSpace("the state in the snapshot needs more memory than this server may have; nothing was changed")
+            raise NoSpace("the data in the snapshot needs more memory than this server may use; nothing was changed")
 
     def finish(self) -> Verified:
         verified = self._reader.finish()

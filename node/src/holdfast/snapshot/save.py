@@ -68,7 +68,7 @@ async def _ended(work: asyncio.Future[int]) -> int:
 
 
 def _sizes(source: SnapshotSource) -> Iterator[int]:
-    """Yield the total encoded size of each successive batch of entries."""
+    """Yield, batch by batch, how many bytes the stored entries will take in a snapshot's state.bin."""
     pace = Pace()
     entries = iter(source.entries())
     while portion := list(islice(entries, 256)):

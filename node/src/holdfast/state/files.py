@@ -90,21 +90,24 @@ def read(path: Path, pause: Callable[[], None] = lambda: None) -> Iterator[tuple
         while True:
             head = file.read(_HEAD.size)
             if len(head) != _HEAD.size:
-                raise StateFileError(f"{path.name} ends too early, at offset {whole}")
+                raise StateFileError(f"the state file {path.name} ends too early, at offset {whole}")
             length, crc = _HEAD.unpack(head)
             if length == 0:
                 if crc != count & 0xFFFFFFFF:
                     raise StateFileError(
-                        f"{path.name} does not have the number of entries that its end marker at offset {file.tell()} states"
+                        f"the state file {path.name} does not have the number of entries "
+                        f"that its end marker at offset {file.tell()} states"
                     )
                 if file.tell() != whole:
-                    raise StateFileError(f"{path.name} has extra data after its end at offset {file.tell()}")
+                    raise StateFileError(
+                        f"the state file {path.name} has extra data after its end at offset {file.tell()}"
+                    )
                 return
             if length > whole - file.tell():  # check before allocating that much memory
-                raise StateFileError(f"{path.name} is damaged near offset {file.tell()}, or cut off")
+                raise StateFileError(f"the state file {path.name} is damaged near offset {file.tell()}, or cut off")
             payload = file.read(length)
             if len(payload) != length or zlib.crc32(payload) != crc:
-                raise StateFileError(f"{path.name} is damaged near offset {file.tell()}")
+                raise StateFileError(f"the state file {path.name} is damaged near offset {file.tell()}")
             entries = msgpack.unpackb(payload)
             del payload
             for key, value, revision in entries:

@@ -135,7 +135,9 @@ class Leaves:
             self._join(at if at + 1 < len(self._leaves) else at - 1)
 
     def _join(self, at: int) -> None:
-        """Merge leaf `at` with the next one if the result is small enough."""
+        """Merge the map's leaf (a sorted run of keys) at position `at` with the next one, if the result is small
+        enough.
+        """
         if at < 0:
             return
         (keys, values), (more_keys, more_values) = self._leaves[at], self._leaves[at + 1]
@@ -170,7 +172,9 @@ class Frozen:
             found = leaves[number : number + 1] if leaves is not None else []
             # Check after reading. Another thread may be emptying this list, and a partial view must not look complete.
             if self._leaves is None:
-                raise DiscardedError("the stored data was replaced while it was being read")
+                raise DiscardedError(
+                    "the stored data was replaced while it was being read, by a restore or a snapshot from the leader"
+                )
             if not found:
                 return
             keys, values = found[0]

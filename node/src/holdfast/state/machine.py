@@ -73,7 +73,7 @@ class State:
                 elif op[0] == DELETE:
                     items.delete(op[1])
                 else:
-                    raise ValueError(f"the log entry has an unknown storage operation {op[0]}")
+                    raise ValueError(f"the Raft log entry has an unknown storage operation {op[0]}")
             results.append(index)
         return results
 
@@ -169,7 +169,7 @@ class Replacing(State):
             raise ReplacingError
 
     def apply(self, index: int, payload: bytes) -> list[Result]:
-        """Raise ReplacingError, because entries must wait for the new state."""
+        """Raise ReplacingError, because no log entry can be applied while a snapshot is being loaded."""
         raise ReplacingError
 
     def get(self, key: str) -> Value | None:
@@ -197,5 +197,5 @@ class Replacing(State):
         return super().keys(prefix, after, limit)
 
     def freeze(self) -> Frozen:
-        """Raise ReplacingError, because this state is incomplete."""
+        """Raise ReplacingError, because no point-in-time view can be taken while a snapshot is being loaded."""
         raise ReplacingError

@@ -64,7 +64,7 @@ def _read_uvarint(buffer: bytes | bytearray, position: int, end: int) -> tuple[i
             return value, position
         shift += 7
         if shift > 63:
-            raise RecordError("a length in state.bin is not valid")
+            raise RecordError("a length field in the snapshot's state.bin is not valid")
     return None
 
 
@@ -117,7 +117,7 @@ class EntryDecoder:
                     break
                 shift += 7
                 if shift > 63:
-                    raise RecordError("a length in state.bin is not valid")
+                    raise RecordError("a length field in the snapshot's state.bin is not valid")
             else:
                 break
             if size > MAX_RECORD:

@@ -62,10 +62,16 @@ class Table(Protocol):
 
     @property
     def epoch(self) -> int:
-        """Return a number that changes whenever this process gains or loses ownership. Earlier reads are then stale."""
+        """Return a number that changes whenever this process becomes, or stops being, the table's only writer.
+
+        Values read before such a change are stale.
+        """
 
     async def open(self) -> None:
-        """Connect and create whatever is missing. Raises StorageError if the data belongs to another program."""
+        """Connect to the database, and create its tables if they are missing.
+
+        Raises StorageError if the data belongs to another program.
+        """
 
     async def close(self) -> None: ...
 
@@ -82,7 +88,7 @@ class Table(Protocol):
         """
 
     async def room(self) -> float:
-        """Return how many bytes of values may be written now. A result below 1 means none.
+        """Return how many more bytes of values the database has space for. A result below 1 means that it is full.
 
         This excludes the space that is reserved for deletions (storage/space_freeing.py).
         """
@@ -97,7 +103,7 @@ class Table(Protocol):
         """Return the sorted immediate children of `prefix`, like `Storage.list`."""
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """Return the prefixes that contain at least one key."""
+        """Return those of `prefixes` under which at least one key is stored."""
 
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
         """Write and delete keys atomically and durably. May also raise NoSpace or OutcomeUnknown.
@@ -192,7 +198,10 @@ class Cache:
             self._reading.pop(key, None)
 
     def written(self, items: Mapping[str, Item | None], *, known: bool) -> None:
-        """Finish a write and cache its items. If `known` is False the outcome is unknown, so they are evicted."""
+        """Cache the `items` of a database write that has ended.
+
+        If its outcome is not `known`, evict their keys instead.
+        """
         for key, item in items.items():
             left = self._writing.pop(key) - 1
             if left:
@@ -278,7 +287,8 @@ class Database:
         self._listeners.append(listener)
 
     def _replaced(self) -> None:
-        """Fail the queued transactions and notify the listeners, because the table reverted to an earlier state.
+        """Fail the queued transactions and notify the listeners, because the database has lost acknowledged writes, as
+        after a failover.
 
         Those transactions are based on data that is gone, and may be encrypted with keys that are gone too.
         """
@@ -312,7 +322,7 @@ class Database:
         return await self._read(keys) if keys else {}
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """Return the prefixes that contain at least one key. See `bulk.occupied`."""
+        """Return those of `prefixes` under which at least one key is stored. See `bulk.occupied`."""
         return await self._table.occupied(prefixes) if prefixes else set()
 
     async def _read(self, keys: Collection[str]) -> dict[str, Item]:
@@ -377,9 +387,10 @@ class Database:
                 raise
 
     async def _settle(self, group: _Group, *, doubtful: bool = False) -> None:
-        """Commit `group`. If its contents are rejected, retry each half, so that only the faulty transaction fails.
+        """Commit a `group` of transactions in one database write.
 
-        `doubtful` means that the group may already have been committed, so a failed precondition proves nothing.
+        If the database rejects it, retry each half, so that only the faulty transaction fails. `doubtful` means that
+        the group may already have been committed, so a failed precondition proves nothing.
         """
         problem: StorageError
         try:

@@ -82,11 +82,11 @@ class FileTable:
         self._broken = ""  # the reason why writes are disabled, or ""
 
     async def open(self) -> None:
-        """Connect and create whatever is missing. See `Table.open`."""
+        """Open the SQLite database, and create it if it is missing. See `Table.open`."""
         await self._run(self._writes, self._open)
 
     async def close(self) -> None:
-        """Close the table. See `Table.close`."""
+        """Close the connections to the SQLite database, and stop their threads."""
         for threads, connection in ((self._reads, self._reader), (self._writes, self._writer)):
             if connection is not None:
                 await self._run(threads, connection.close)
@@ -114,7 +114,7 @@ class FileTable:
         return await self._ask(lambda connection: _keys(connection, prefix, after, limit))
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """Return the prefixes that contain at least one key. See `Table.occupied`."""
+        """Return those of `prefixes` under which at least one key is stored. See `Table.occupied`."""
         return await self._ask(lambda connection: {prefix for prefix in prefixes if _keys(connection, prefix, "", 1)})
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
@@ -150,7 +150,8 @@ class FileTable:
         file = self._path / _FILE
         if any((self._path / SHARED).glob("*.state")):
             raise StorageError(
-                f"{self._path} belongs to servers with ha_storage; nothing was changed: configure it here too"
+                f"{self._path} belongs to servers with ha_storage; nothing was changed: "
+                "add an ha_storage block to this server's configuration too"
             )
         if not file.exists():
             reject_foreign_data(self._path)
@@ -268,7 +269,8 @@ def single_server_file(path: Path) -> Path:
 
 
 def read_single_server_state(path: Path) -> State | None:
-    """Return the values that a single server left in `path`, or None if it left no database.
+    """Return the data that a server without `ha_storage` left in its SQLite file in `path`, or None if there is no such
+    file.
 
     Call `set_aside` once they are stored elsewhere. Raises StorageError.
     """
@@ -308,7 +310,10 @@ def _set_up(connection: sqlite3.Connection) -> None:
 
 
 def _check(connection: sqlite3.Connection, file: Path) -> None:
-    """Raise StorageError if the file belongs to another program or a newer version. The file is not changed."""
+    """Raise StorageError if the SQLite file belongs to another program or a newer holdfast version.
+
+    The file is not changed.
+    """
     application, form = (
         connection.execute(f"PRAGMA {name}").fetchone()[0] for name in ("application_id", "user_version")
     )

@@ -76,9 +76,11 @@ class Generations:
         return max((GenerationName(int(match[1]), int(match[2])) for match in found if match), default=None)
 
     def read(self, known: LoadedGeneration) -> tuple[State | None, list[Change], LoadedGeneration]:
-        """Return what was written since position `known`, as (state, changes, new position).
+        """Read what was written to the shared directory since position `known`, and return (state, changes, new
+        position).
 
-        The state is None if the generation is unchanged. Raises StorageError for damaged files.
+        `state` is the content of the newest full state file, or None if that is the one in `known`. `changes` are the
+        later writes from its change log. Raises StorageError for damaged files.
         """
         while True:
             name = self.latest()
@@ -94,16 +96,20 @@ class Generations:
             except FileNotFoundError:  # a new leader has replaced this generation
                 refresh_listing(self._folder)
                 if self.latest() == name:
-                    raise StorageError(f"{name.file(self._folder, 'log')} is missing") from None
+                    raise StorageError(
+                        f"the shared storage cannot be loaded: its change log {name.file(self._folder, 'log')} is missing; "
+                        "restore a copy of the directory"
+                    ) from None
             except files.StateFileError as error:
                 raise StorageError(f"{self._folder}: {error}; restore a copy of the directory") from None
 
     # -- writing
 
     def begin(self, name: GenerationName, state: State) -> LoadedGeneration:
-        """Write `state` as generation `name`, which becomes current and accepts `append` once this returns.
+        """Write all of `state` to a new file in the shared directory and start an empty change log for it, as
+        generation `name`.
 
-        Raises OSError. After ENOSPC or EDQUOT, the previous generation remains in use.
+        Older generations are deleted. Raises OSError. After ENOSPC or EDQUOT, the previous generation remains in use.
         """
         flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_APPEND | os.O_CLOEXEC
         new = name.file(self._folder, "new")
@@ -125,7 +131,10 @@ class Generations:
         return self._own
 
     def append(self, change: Change) -> LoadedGeneration:
-        """Durably append one change. Raises OSError; after ENOSPC or EDQUOT, the change is not in the log."""
+        """Durably append one write to the change log in the shared directory.
+
+        Raises OSError. After ENOSPC or EDQUOT, the write is not in that log.
+        """
         payload = msgpack.packb([dict(change[0]), list(change[1])])
         record = memoryview(_HEAD.pack(_MARK, len(payload), zlib.crc32(payload)) + payload)
         try:
@@ -140,7 +149,7 @@ class Generations:
         return self._own
 
     def close(self) -> None:
-        """Close the log that this process writes."""
+        """Close the change log file that this process writes in the shared directory."""
         if self._log >= 0:
             os.close(self._log)
             self._log = -1
@@ -148,10 +157,10 @@ class Generations:
     # -- ownership
 
     def reserve(self, cluster_id: str) -> int | None:
-        """Reserve the directory for a Raft cluster, or return None if another cluster owns it.
+        """Reserve the shared storage directory for a Raft cluster, or return None if another cluster owns it.
 
-        Return the number after which this cluster's leadership numbers start. Raises OSError, or StorageError if the
-        ownership file is damaged.
+        Return the highest leadership number that the directory's files had when it was reserved. This cluster numbers
+        its files from there on. Raises OSError, or StorageError if the file that names the owner is damaged.
         """
         refresh_listing(self._folder)
         path = self._folder / _CLUSTER
@@ -197,11 +206,13 @@ def _sync_or_eio(work: Callable[[], None]) -> None:
     try:
         work()
     except OSError as error:
-        raise OSError(errno.EIO, f"cannot sync: {error.strerror}") from None
+        raise OSError(errno.EIO, f"cannot sync the shared storage to disk: {error.strerror}") from None
 
 
 def _payload(data: bytes, position: int) -> bytes | None:
-    """Return the payload of the record at `position`, or None if there is no intact record."""
+    """Return the content of the record at `position` in a change log of the shared storage, or None if it is not
+    intact.
+    """
     start = position + _HEAD.size
     if not data.startswith(_MARK, position) or start > len(data):
         return None

@@ -117,7 +117,7 @@ class ShareableConfig(Protocol):
         """Return the description of the storage that the server prints at startup. See `StorageConfig.describe`."""
 
     def beside_raft(self, path: Path) -> ShareableConfig:
-        """Return these settings with the backend's own leader election disabled.
+        """Return this storage's settings for use with `ha_storage "raft"`, so with its own leader election disabled.
 
         Raises ValueError if `path` cannot be used as Raft's directory.
         """

@@ -182,7 +182,7 @@ class Shared:
         return await self._data.get_many(keys)
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """Return the prefixes that contain at least one key. See `bulk.occupied`."""
+        """Return those of `prefixes` under which at least one key is stored. See `bulk.occupied`."""
         return await self._data.occupied(prefixes)
 
     def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:

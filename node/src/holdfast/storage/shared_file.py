@@ -74,7 +74,9 @@ class SharedFileTable:
 
     @property
     def epoch(self) -> int:
-        """Return a number that changes whenever this process gains or loses ownership. See `Table.epoch`."""
+        """Return a number that changes whenever this process becomes, or stops being, the shared directory's only
+        writer.
+        """
         return self._epoch
 
     @property
@@ -83,7 +85,7 @@ class SharedFileTable:
         return self._state.size / _MIN_WRITE_BYTES_PER_S
 
     async def open(self) -> None:
-        """Open the directory, waiting for other servers that start at the same time."""
+        """Open the shared storage directory, waiting briefly if another server that is starting has it locked."""
         end = time.monotonic() + _OPEN_TIMEOUT_S
         while True:
             try:
@@ -106,7 +108,8 @@ class SharedFileTable:
                     self._files.begin(_MIGRATED_GENERATION, values)
                 elif latest != _MIGRATED_GENERATION:  # if equal, an earlier start was interrupted between the two steps
                     raise StorageError(
-                        f"{self._path} holds data of servers with ha_storage, and in {single_server_file(self._path).name} data of a "
+                        f"{self._path} holds data of servers with ha_storage, and the file "
+                        f"{single_server_file(self._path).name} in it holds data of a "
                         "server without it; nothing was changed: to keep the ha_storage data, move that file elsewhere"
                     )
                 set_aside(self._path)
@@ -114,12 +117,15 @@ class SharedFileTable:
             lock.release()
 
     async def close(self) -> None:
-        """Close the table. See `Table.close`."""
+        """Close the change log file in the shared directory, and stop the worker thread."""
         await self._run(self._files.close)
         self._thread.shutdown(wait=False)
 
     async def _run(self, work: Callable[[], T]) -> T:
-        """Run `work` in the worker thread. On a full disk, free the reserve and retry once. Raises StorageError."""
+        """Run the file operation `work` in the worker thread.
+
+        On a full disk, delete the file that reserves space, and retry once. Raises StorageError.
+        """
 
         def attempt() -> T:
             try:
@@ -142,11 +148,14 @@ class SharedFileTable:
         """Do nothing, because a directory never reverts to an earlier state."""
 
     async def confirm(self) -> None:
-        """Claim the directory for the current term if necessary. Raft confirms the leadership itself."""
+        """Make this leader the shared directory's writer for its current term, unless it already is.
+
+        Raises NotLeader on any other server. Raft, not this method, confirms the leadership with a quorum.
+        """
         async with self._lock:
             leads = self._leads()
             if leads is None:
-                raise NotLeader("this server does not lead")
+                raise NotLeader("this server is not the leader")
             if not self.owned:
                 await self._claim(*leads)
 
@@ -237,7 +246,7 @@ class SharedFileTable:
         return (await self._current()).keys(prefix, after, limit)
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """Return the prefixes that contain at least one key. See `Table.occupied`."""
+        """Return those of `prefixes` under which at least one key is stored. See `Table.occupied`."""
         state = await self._current()
         return {prefix for prefix in prefixes if state.keys(prefix, "", 1)}
 
@@ -252,7 +261,7 @@ class SharedFileTable:
         change = (puts, deletes)
         async with self._lock:
             if epoch != self._epoch or not self.owned:
-                raise NotLeader("this server does not lead")
+                raise NotLeader("this server is not the leader")
             try:
                 await self._compact_log()
                 self._known = await self._run(lambda: self._files.append(change))
@@ -267,7 +276,11 @@ class SharedFileTable:
             self._apply(change)
 
     async def _compact_log(self) -> None:
-        """Compact the log into a new generation if it is long or disk space is low, provided that the new one fits."""
+        """Replace the shared directory's change log with a new full state file, if the log is long or disk space is
+        low.
+
+        Nothing is done if the new file would not fit.
+        """
         name, size, end = self._known.name, self._state.size, self._known.end
         if name is None or end <= min(_MAX_LOG_BYTES + 2 * size, max(_MAX_LOG_BYTES // 64, size)):
             return

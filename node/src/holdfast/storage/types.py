@@ -397,7 +397,7 @@ class RaftMembership(Protocol):
 
     @property
     def applied_index(self) -> int:
-        """Return the highest applied index."""
+        """Return the index of the last Raft log entry that this server has applied."""
 
     async def bootstrap(self, identity: Identity) -> None:
         """Form a cluster of one voter and wait until this server leads it. Raises StorageError if state exists."""
@@ -461,7 +461,7 @@ class Snapshots(Protocol):
         """Return the directory for restore uploads, on the same file system as the data. It may not exist yet."""
 
     def spare(self) -> int:
-        """Return how many bytes may still be written to the spool directory.
+        """Return how many more bytes of an uploaded snapshot the disk has space for.
 
         The result is negative once the disk's reserve is in use. This is thread-safe. Raises OSError.
         """

@@ -73,12 +73,16 @@ class Tally:
         self.last = self.before = _NEVER
 
     def of(self, number: float) -> Interval | None:
-        """Return the statistics of interval `number`, or None if it had no events or is no longer kept."""
+        """Return this metric's statistics for the aggregation interval `number`, or None if it had no events or is no
+        longer kept.
+        """
         return next((interval for interval in (self.last, self.before) if interval.number == number), None)
 
     def quantiles(self, now: float) -> list[float]:
-        """Return the `QUANTILES` of the current and previous interval, accurate to 2%. They are NaN if neither had
-        events.
+        """Return the `QUANTILES` of this metric's values in the current and the previous aggregation interval, accurate
+        to 2%.
+
+        They are NaN if neither had events.
         """
         recent = [interval for interval in (self.last, self.before) if interval.number >= interval_at(now) - 1]
         if not recent:
@@ -102,7 +106,10 @@ def interval_at(now: float) -> float:
 
 
 def add(tallies: Iterable[Tally], now: float, value: float = 0.0) -> None:
-    """Record `value` in each of the tallies. This runs for every request, so it avoids function calls."""
+    """Record one event with `value`, such as a request and its duration, in each of the metric `tallies`.
+
+    This runs for every request, so it avoids function calls.
+    """
     number = (now - ORIGIN) // INTERVAL
     bucket = int(value ** (1 / _ROOT) * _SCALE)
     for tally in tallies:

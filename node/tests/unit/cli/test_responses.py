@@ -121,7 +121,7 @@ def test_printing_a_wrapped_response(capsys: Any, time: str, shown: str) -> None
     ("login -method=userpass username=ann planted", "takes username=NAME"),
     ("login -method=userpass username=ann planted=x", "takes username=NAME"),
     ("login -method=userpass username=ann password=planted password=b", "each only once"),
-    ("login password=planted username=ann", "need -method=userpass"),
+    ("login password=planted username=ann", "needs -method=userpass"),
     ("unwrap", "a wrapping TOKEN is needed"),
 ])  # fmt: skip
 def test_invalid_login_arguments_fail_before_any_request(
@@ -162,7 +162,7 @@ def test_flags_with_values() -> None:
     assert run() == ((), False, None)
     assert run("--yes=TRUE", "--keep=0") == ((), True, False)
     assert run("--yes=f", "--keep", "a", "--", "--yes=x") == (("a", "--yes=x"), False, True)
-    with pytest.raises(click.UsageError, match="--yes is true or false, not perhaps"):
+    with pytest.raises(click.UsageError, match="--yes must be true or false, not perhaps"):
         run("--yes=perhaps")
 
 

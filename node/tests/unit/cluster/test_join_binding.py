@@ -133,7 +133,10 @@ async def test_an_answer_cannot_be_replayed(cluster: Any) -> None:
     assert sorted(status for status, _ in answers) == [200, 400, 400, 400, 400]
     await cluster.cluster.remove_server("raft2")
     status, reply = await joiner.send(body)
-    assert (status, reply["errors"]) == (400, ["invalid answer given: its challenge was answered before"])
+    assert (status, reply["errors"]) == (
+        400,
+        ["invalid answer given: the join challenge was answered before, and works only once"],
+    )
     assert set(cluster.cluster.world.servers) == {"raft1"}
 
 
@@ -147,7 +150,7 @@ async def test_a_challenge_expires_after_ten_minutes(
         assert (await node.call("POST", JOIN, {"leader_api_addr": server.url}))[0] == 200
         monkeypatch.setattr(clock, "now", lambda: began + 3 * 3600)
         status, reply = await joiner.send(joiner.answer(made["data"]))
-        assert (status, reply["errors"]) == (400, ["invalid answer given: its challenge is older than 10 minutes"])
+        assert (status, reply["errors"]) == (400, ["invalid answer given: the join challenge is older than 10 minutes"])
         first = relay.seen[1]
         await node.unseal(cluster.keys)  # entering the unseal keys took three hours
         await eventually(lambda: not node.core.sealed())

@@ -153,7 +153,7 @@ async def test_errors_are_listed_in_a_fixed_order(network: Network, finds: Any) 
     assert str(caught.value) == (
         "http://n1.test: connection refused; https://10.0.0.1:8200: connection refused; "
         "https://10.0.0.2:8200: connection refused; "
-        "nonsense: the address must be a URL like https://10.0.0.1:8200, without user name, ? and #"
+        "nonsense: the address must be a URL like https://10.0.0.1:8200, without user name, query (?) or fragment (#)"
     )
     assert "refused" not in caught.value.told
     assert caught.value.told.count("no usable answer") == 3

@@ -38,8 +38,14 @@ def test_a_disabled_seal_requests_migration_back_to_shamir(tmp_path: Path) -> No
     [
         (STATIC % "" + 'seal "shamir" {}', "there are 2 seal blocks; keep one, or set disabled = true in the seal"),
         (STATIC % "disabled = 1\n" + STATIC % "disabled = 1\n", "there are 2 seal blocks with disabled = true"),
-        (STATIC % "" + STATIC % "disabled = 1\n", 'two blocks seal "static" are not possible: rotate its key'),
-        ('seal "shamir" {\n disabled = true\n}', "the seal shamir cannot be disabled; remove the block"),
+        (
+            STATIC % "" + STATIC % "disabled = 1\n",
+            'two blocks seal "static" are not possible, because a seal migration must change the type: rotate its key',
+        ),
+        (
+            'seal "shamir" {\n disabled = true\n}',
+            "the seal shamir cannot be disabled with disabled = true; remove the block",
+        ),
     ],
 )
 def test_conflicting_seal_blocks_are_refused(tmp_path: Path, text: str, reason: str) -> None:

@@ -106,7 +106,7 @@ def test_raft_beside_a_shared_directory(tmp_path: Path) -> None:
         ),
         (f'storage "file" {{ path = "/srv/r" }}\n{RAFT}', "path: /srv/r is in the directory of the storage"),
         (f'storage "file" {{ path = "/srv/x/../r/" }}\n{RAFT}', "path: /srv/r is in the directory of the storage"),
-        (f'storage "file" {{ path = "/srv" }}\n{RAFT}', "Raft needs one of its own"),
+        (f'storage "file" {{ path = "/srv" }}\n{RAFT}', "ha_storage needs a separate directory"),
     ],
 )
 def test_conflicting_storage_blocks_are_refused(tmp_path: Path, text: str, refused: str) -> None:

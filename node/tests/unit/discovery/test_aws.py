@@ -315,7 +315,7 @@ async def test_no_secret_is_shown_by_the_expression(settings: dict[str, str]) ->
         ({"access_key_id": ""}, "access_key_id and secret_access_key must be given together"),
         (
             {"access_key_id": "", "secret_access_key": "", "session_token": SESSION},
-            "session_token belongs to access_key_id and secret_access_key: give them too",
+            "session_token works only together with access_key_id and secret_access_key: give them too",
         ),
         (
             {"access_key_id": "", "secret_access_key": ""},

@@ -418,7 +418,7 @@ async def test_unusable_files_are_not_read(tmp_path: Path, monkeypatch: pytest.M
             "client-certificate and client-key of .* cannot be used together",
         ),
         ("client-key-data: planted-secret!", "", "client-key-data of .* is not base64 of a PEM text"),
-        ('token: "planted-secret\\r\\nX: y"', "", "the token of .* contains invalid characters"),
+        ('token: "planted-secret\\r\\nX: y"', "", "the Kubernetes token of .* contains invalid characters"),
         ("token: x", "certificate-authority-data: AAAA", "the certificate-authority of .* is not a PEM certificate"),
         ("token: x", "certificate-authority: none.crt", "the certificate-authority of the kubeconfig cannot be read"),
         (

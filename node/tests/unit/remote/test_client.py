@@ -122,7 +122,9 @@ def test_no_pass_phrase_is_asked_for(tmp_path: Path) -> None:
 
 def test_failure_to_create_a_temporary_file_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "absent"))
-    with pytest.raises(TlsMaterialError, match="need a temporary file: No such file"):
+    with pytest.raises(
+        TlsMaterialError, match="no temporary file can be written to pass them to OpenSSL: No such file"
+    ):
         TlsMaterial(ca="full").context()
 
 

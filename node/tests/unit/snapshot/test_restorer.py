@@ -145,6 +145,6 @@ async def test_unpacking_stops_when_the_client_disconnects(
 async def test_a_state_that_outgrows_the_memory_is_refused(restorer: Restorer, snapshots: Gated, data: bytes) -> None:
     """Otherwise the server would run out of memory, and again on every start."""
     snapshots.most = 400
-    with pytest.raises(NoSpace, match="needs more memory than this server may have; nothing was changed"):
+    with pytest.raises(NoSpace, match="needs more memory than this server may use; nothing was changed"):
         await restorer.restore(whole(data), True)
     assert snapshots.restored == 0

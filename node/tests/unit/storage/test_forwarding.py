@@ -254,7 +254,7 @@ async def test_an_unexpected_error_is_not_disclosed_to_peers(pair: Pair) -> None
         raise RuntimeError("inside")
 
     leader.high_availability.on_forward(fails)
-    with pytest.raises(OutcomeUnknown, match="the server failed to handle the request"):
+    with pytest.raises(OutcomeUnknown, match="the leader failed to handle the forwarded request"):
         await two.high_availability.forward(b"", BufferedBody(b"x"), 5.0)
 
 
@@ -285,7 +285,7 @@ async def test_connections_are_limited_and_further_requests_wait(pair: Pair, mon
     leader.high_availability.on_forward(waits)
     asked = [asyncio.create_task(two.high_availability.forward(bytes([n]), BufferedBody(), 20.0)) for n in range(10)]
     await until(lambda: running == 3)
-    with pytest.raises(NotLeader, match="there was no connection"):
+    with pytest.raises(NotLeader, match=r"no connection to .* became available"):
         await two.high_availability.forward(b"", BufferedBody(), 0.05)
     asked[5].cancel()
     held.set()

@@ -118,7 +118,7 @@ async def test_too_large(group: Group) -> None:
         await storage.transaction({}, {"a": bytes(1001)})
     with pytest.raises(EntryTooLarge, match="key being too large"):
         await storage.transaction({}, {}, ["k" * 32769])
-    with pytest.raises(EntryTooLarge, match="the batch is too large"):
+    with pytest.raises(EntryTooLarge, match="the storage transaction is too large"):
         await storage.transaction({}, {f"b{n}": bytes(900) for n in range(4)})
     assert await storage.list("") == ["a"]
 

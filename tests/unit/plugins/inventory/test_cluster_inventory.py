@@ -171,7 +171,7 @@ def test_duplicate_host_names_across_clusters_are_reported(source: Source) -> No
         yaml.safe_dump({"other": {"hosts": {"n1": {**of_this_plugin, "holdfast_node_api_addr": "https://other:8200"}, "n2": own}}})
     )
     _found, said = source.listed("a.holdfast.yml", "other.yml")
-    assert "there are two hosts n1, one at https://other:8200" in said
+    assert "two clusters in the inventory have a host named n1, one at https://other:8200" in said
     assert "such as 'host_prefix: a-' and 'group: a' in " in said
     source.content.update(host_prefix="here-", group="other")
     found, said = source.listed("a.holdfast.yml", "other.yml")

@@ -48,7 +48,7 @@ def test_only_outdated_certificates_are_reissued(tmp_path: pathlib.Path) -> None
 
 
 def test_a_server_without_names_is_refused_before_anything_is_made(tmp_path: pathlib.Path) -> None:
-    with pytest.raises(ModuleFailed, match="each entry of servers needs host"):
+    with pytest.raises(ModuleFailed, match="each entry of the option servers needs host"):
         run(tmp_path / "pki", servers=[{"host": "n1"}])
     assert not (tmp_path / "pki").exists()
 
@@ -66,7 +66,7 @@ def fine(path: pathlib.Path, ca: bytes) -> bool:
 def test_a_ca_is_replaced_while_both_are_trusted(tmp_path: pathlib.Path) -> None:
     run(tmp_path)
     (old,) = trusted(tmp_path)
-    with pytest.raises(ModuleFailed, match="there is no next CA yet"):
+    with pytest.raises(ModuleFailed, match="there is no next CA to switch to"):
         run(tmp_path, ca_rotation="switch")
     assert run(tmp_path, check=True, ca_rotation="begin")["issued"] == {"ca.pem": ["a next CA", "the next CA is trusted"]}
     assert trusted(tmp_path) == [old]
@@ -186,7 +186,7 @@ def test_a_host_name_that_collides_with_other_files_is_refused(tmp_path: pathlib
 
 
 def test_duplicate_host_names_are_refused(tmp_path: pathlib.Path) -> None:
-    with pytest.raises(ModuleFailed, match="two certificates would be in one file: n1"):
+    with pytest.raises(ModuleFailed, match="two certificates would be in one file, because they have the same name: n1"):
         run(tmp_path / "pki", servers=[{"host": "n1", "names": ["DNS:a"]}, {"host": "n1", "names": ["DNS:b"]}])
 
 

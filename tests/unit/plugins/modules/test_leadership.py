@@ -216,7 +216,9 @@ def test_the_cluster_port_gets_a_new_ca(lab: Lab, cluster: FakeCluster) -> None:
 
 def test_an_unavailable_server_delays_the_new_ca(lab: Lab, cluster: FakeCluster) -> None:
     cluster.holdfast, cluster.members["n3"].healthy = True, False
-    with pytest.raises(ModuleFailed, match=r"waits for n3\. It continues automatically when every server is back"):
+    with pytest.raises(
+        ModuleFailed, match=r"waits for n3 to get the new CA and certificate\. It continues automatically when every server is back"
+    ):
         run_module(raft_tls.main, lab.params(cluster, wait_timeout=1))
 
 

@@ -169,4 +169,6 @@ def test_the_last_leader_of_a_version_waits_for_all_others(lab: Lab, monkeypatch
         monkeypatch.setattr(node, "seal_status", lambda status=node.seal_status: {**status(), "version": "3.0.0"})
     assert not gate(lab, cluster, "dispensable", "n1")["way_back"]
     cluster.members["n5"].healthy = False
-    refused(lab, cluster, "dispensable", r"it leads with .+ all others have to be healthy first .n5 is not healthy.", node_id="n1")
+    refused(
+        lab, cluster, "dispensable", r"it is the leader and runs .+ all others have to be healthy first .n5 is not healthy.", node_id="n1"
+    )

@@ -250,7 +250,7 @@ def test_a_failed_challenge_suggests_the_missing_tls_option(
 
 def test_wiping_a_member_is_not_advised_when_no_leader_responds(params: dict[str, t.Any]) -> None:
     run(params)
-    with pytest.raises(ModuleFailed, match=r"no leader reached: https://127\.0\.0\.1:1: ") as caught:
+    with pytest.raises(ModuleFailed, match=r"no leader reached to confirm the join: https://127\.0\.0\.1:1: ") as caught:
         run({**params, "leader_api_addr": "https://127.0.0.1:1", "wait_timeout": 1})
     assert "data directory" not in str(caught.value)
 

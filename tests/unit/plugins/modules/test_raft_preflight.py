@@ -351,7 +351,7 @@ def test_a_new_cluster_is_recognised(lab: Lab, tmp_path: pathlib.Path) -> None:
         lab.nodes[node_id].stop()
     assert build.run()["initialized"] is False
     build.hosts["n2"].update(present=False)
-    assert "n2 of the group do not respond" in build.refused()
+    assert "n2 of the inventory group do not respond" in build.refused()
 
 
 def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:

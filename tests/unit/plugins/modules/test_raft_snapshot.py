@@ -494,7 +494,7 @@ def test_special_files_and_symlinks_are_never_replaced(lab: Lab, cluster: FakeCl
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "link").symlink_to("target.snap")
     for name in ("pipe", "link", ""):
-        with pytest.raises(ModuleFailed, match="name the file that is to be written"):
+        with pytest.raises(ModuleFailed, match="name the regular file in which to save the snapshot"):
             run(lab.params(cluster, path=str(tmp_path / name) if name else ""))
     assert stat.S_ISFIFO((tmp_path / "pipe").lstat().st_mode)
     assert sorted(os.listdir(tmp_path)) == ["link", "pipe"]

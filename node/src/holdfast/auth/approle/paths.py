@@ -152,9 +152,9 @@ class AppRole(AuthMethod):
         await self._store.remove_role(request.params["role_name"])
 
     async def _set(self, request: AuthRequest, data: Mapping[str, Any]) -> None:
-        """Update the settings of an existing role.
+        """Update settings of an AppRole role.
 
-        If the role does not exist, an update fails and a delete does nothing.
+        If the role does not exist, a write request fails and a delete does nothing.
         """
 
         def change(role: Record | None) -> Record | None:

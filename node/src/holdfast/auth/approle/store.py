@@ -40,7 +40,7 @@ class Role:
     version: Version
 
     def hashed(self, text: str) -> str:
-        """Return the HMAC of `text` under the role's key, for use in a storage key."""
+        """Return the HMAC of `text` under this AppRole role's own HMAC key, for use in a storage key."""
         return hmac.digest(self.record["hmac_key"].encode(), text.encode(), "sha256").hex()
 
     @property
@@ -250,8 +250,9 @@ class AppRoleStore:
     async def remove(self, secrets: list[SecretId], state: Version | None = None) -> None:
         """Delete secret IDs and their accessors in one transaction.
 
-        `state`, if given, is the storage version that the mount's salt must still have. It changes when a snapshot is
-        restored. Raises PreconditionFailed if the salt or one of the secret IDs has changed.
+        `state` guards against a concurrent snapshot restore. It is the storage version that the mount's salt must still
+        have, and a restore changes that version. Raises PreconditionFailed if the salt or one of the secret IDs has
+        changed.
         """
         expected = {item.key: item.version for item in secrets} | ({} if state is None else {_SALT: state})
         await self._view.transaction(expected, {}, await self._keys(secrets))
@@ -270,8 +271,9 @@ class AppRoleStore:
         """Delete the secret IDs below the storage prefix `folder` for which `ended` returns True, and return their
         number.
 
-        A batch that changes concurrently is left for the next run. `state` is the storage version of the mount's salt.
-        It changes on a snapshot restore, which may have brought the role back, so nothing is deleted then.
+        If another request changes one of them, its whole batch is left for the next clean-up. `state` is the storage
+        version of the mount's salt. It changes on a snapshot restore, which may have brought the role back, so nothing
+        is deleted then.
         """
         batch: list[SecretId] = []
         removed = 0

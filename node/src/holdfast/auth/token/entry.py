@@ -54,14 +54,17 @@ class TokenEntry:
     more: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def to_bytes(self) -> bytes:
-        """Serialise the entry as JSON for storage."""
+        """Serialise the token's entry as JSON for storage."""
         stored = {name: value for name, value in asdict(self).items() if value or name not in _OPTIONAL}
         number = _BOUND_CIDRS_FORMAT if self.bound_cidrs else _FORMAT
         return json.dumps({"format": number, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
 
     @classmethod
     def from_bytes(cls, value: bytes) -> TokenEntry:
-        """Parse an entry that `to_bytes` has serialised. Raises ValueError for any other format, including OpenBao's."""
+        """Parse a token entry that `to_bytes` has serialised.
+
+        Raises ValueError for any other format, including OpenBao's.
+        """
         try:
             stored = json.loads(value)
             # Format 1 predates the first release. It is the same, but allows no unknown fields.

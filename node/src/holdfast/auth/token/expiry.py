@@ -28,7 +28,7 @@ class ExpiryQueue:
         self._old: list[tuple[float, str]] = []  # The heap that is being cleaned up.
 
     def __len__(self) -> int:
-        """Return the number of heap entries, including stale ones."""
+        """Return the number of token expiry times in the queue, including those of removed or rescheduled tokens."""
         return len(self._heap) + len(self._old)
 
     def put(self, due: float, salted: str) -> bool:
@@ -53,7 +53,7 @@ class ExpiryQueue:
                 heapq.heappush(self._heap, (due, other))
 
     def clear(self) -> None:
-        """Remove all tokens from the schedule."""
+        """Remove all tokens from the expiry schedule."""
         for items in (self._due, self._heap, self._old):
             free_in_slices(items)
         self._due, self._heap, self._old = {}, [], []

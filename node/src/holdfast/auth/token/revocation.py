@@ -28,7 +28,7 @@ _CLOCK_RECHECK_S = 60.0  # Seconds that it sleeps while the wall clock is not tr
 
 
 class Mounts(Protocol):
-    """The part of the mount table that tokens depend on."""
+    """The methods of the mount table that token validation and revocation need."""
 
     async def exists(self, accessor: str) -> bool:
         """Return whether the mount with this accessor is stored."""
@@ -61,7 +61,7 @@ class Revocations:
         self._due = asyncio.Event()
 
     def forget(self) -> None:
-        """Clear the expiry schedule. Call this when the stored state has been reloaded."""
+        """Clear the schedule of token expiries. Call this when the tokens have been reloaded from storage."""
         self._expiries.clear()
 
     def watch(self, salted: str, entry: TokenEntry) -> None:
@@ -155,7 +155,7 @@ class Revocations:
         return due is not None and due <= time.time() and self._wall_clock.steady()
 
     async def _wait(self) -> None:
-        """Sleep until the next token may have expired, or until an earlier expiry is scheduled."""
+        """Sleep until the next token is due to expire, waking early if a token with an earlier expiry is scheduled."""
         due = self._expiries.first()
         wait = _MAX_SLEEP_S if due is None else min(_MAX_SLEEP_S, due - time.time())
         if wait <= 0 and not self._wall_clock.steady():
@@ -186,9 +186,10 @@ class Revocations:
         return [salted for salted in ids if link(salted) in occupied]
 
     async def _mark(self, salted: str, mark: int) -> _Token | None:
-        """Mark a token as revoked and return it, or None if it does not exist.
+        """Mark a token as revoked in storage, so that it cannot get new children.
 
-        A token with a use limit is not marked, because it cannot have children.
+        Return the token, or None if it does not exist. A token with a use limit is not marked, because it cannot have
+        children.
         """
         while (loaded := await self._records.load(salted)) is not None:
             entry, version = loaded
@@ -239,7 +240,9 @@ class Revocations:
                 await self._records.store(token)
 
     async def _remove(self, tokens: list[_Token]) -> None:
-        """Delete tokens that can no longer get new children, after deleting or orphaning their descendants."""
+        """Delete revoked or expired tokens from storage, after deleting their descendants or turning their children
+        into orphans.
+        """
         for token in tokens:
             if token.entry.num_uses == RELEASING:
                 await self._release_children(token.salted)

@@ -204,15 +204,18 @@ class TokenStore:
         puts: Mapping[str, bytes],
         deletes: Collection[str],
     ) -> None:
-        """Store an orphan token with a random ID, in one transaction with the given conditions, puts and deletes."""
+        """Store a new token that has no parent, in one transaction with the caller's own `conditions`, `puts` and
+        `deletes`.
+        """
         salted = self.salted(token)
         await self._barrier.transaction(conditions, {**puts, **self._records.values(salted, entry)}, deletes)
         self.revocations.watch(salted, entry)
 
     async def take(self, salted: str, commit: Callable[[Mapping[str, Version], list[str]], Awaitable[object]]) -> bool:
-        """Consume a single-use token by deleting it in the transaction that `commit(conditions, deletes)` runs.
+        """Consume a single-use token by deleting it.
 
-        Return False, with nothing changed, if the token has already been used or has expired.
+        The caller's `commit(conditions, deletes)` runs the transaction, and may add its own changes. Return False, with
+        nothing changed, if the token has already been used or has expired.
         """
         loaded = await self._records.load(salted)
         if loaded is None or loaded[0].num_uses != 1 or loaded[0].expired():

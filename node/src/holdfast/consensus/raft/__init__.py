@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Raft state machine: elections, log replication, reads and membership."""
+"""The Raft algorithm: elections, log replication, reads and membership."""

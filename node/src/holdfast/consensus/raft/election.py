@@ -30,11 +30,11 @@ class Election:
         self.reset(now)
 
     def reset(self, now: float) -> None:
-        """Set a new randomized election deadline."""
+        """Restart the election timer with a new random timeout."""
         self.deadline = now + self.timeout * (1.0 + self._random.random())
 
     def again(self, now: float) -> None:
-        """Schedule the next pre-vote round, with exponential backoff.
+        """Schedule this server's next attempt to start an election (a pre-vote round), with exponential backoff.
 
         The first retry is early, because a server that heard from the leader slightly later refuses now but agrees a
         moment later. Later retries leave more time for distant servers.
@@ -43,9 +43,10 @@ class Election:
         self.deadline = now + 2.0 ** (self._rounds - _BACKOFF_ROUNDS) * self.timeout * (1.0 + self._random.random())
 
     def soon(self, now: float) -> None:
-        """Bring the election forward, because the leader is probably gone.
+        """Shorten the election timer, because the leader is probably gone.
 
-        The new deadline is just after the leader's lease, and the other servers' stickiness, must have expired.
+        The election then starts just after the minimum election timeout since the leader's last message. Before that,
+        the leader's lease may still be valid and other servers refuse to vote.
         """
         self._rounds = 0
         end = max(now, self._heard + self.timeout) + self.timeout * (0.025 + 0.2 * self._random.random())
@@ -56,7 +57,7 @@ class Election:
         self.deadline = max(self.deadline, now + self.timeout * (0.25 + 0.25 * self._random.random()))
 
     def heard(self, now: float) -> None:
-        """Record a message from the current leader and restart the timer."""
+        """Record that a message from the current leader has arrived, and restart the election timer."""
         self._heard = now
         self._rounds = 0
         self.pre_votes.clear()
@@ -70,7 +71,9 @@ class Election:
         self._heard = float("-inf")
 
     def sticky(self, now: float) -> bool:
-        """Return whether a leader was heard from within the minimum election timeout."""
+        """Return whether a leader was heard from within the minimum election timeout, so that this server refuses to
+        vote.
+        """
         return now - self._heard < self.timeout
 
     def silent(self, now: float) -> bool:

@@ -64,7 +64,11 @@ class Leadership:
 
     @property
     def ready(self) -> bool:
-        """Return whether this term's no-op is applied, so the state is complete and requests may be served (Raft §8)."""
+        """Return whether this leader may serve requests (Raft §8).
+
+        It may once it has applied the empty entry (no-op) that it logged when it was elected, and so all earlier
+        entries.
+        """
         return bool(self.raft.applied >= self.noop_index)
 
     def sync_members(self, now: float) -> None:
@@ -86,7 +90,7 @@ class Leadership:
                 self.restart(peer, now)
 
     def restart(self, peer: str, now: float) -> None:
-        """Reset the progress of a peer that rejoined under its old ID.
+        """Reset the leader's record of what `peer` has replicated, because that server has rejoined under its old ID.
 
         Its earlier responses no longer count, including those still in flight.
         """
@@ -188,10 +192,11 @@ class Leadership:
             self._begin_round(now)
 
     def _begin_round(self, now: float) -> None:
-        """Start a heartbeat round if reads are waiting and no round is in flight.
+        """Send a round of heartbeats to confirm this server's leadership for the waiting reads, unless one is in
+        flight.
 
-        The round first asks the voters that were fastest last time. `replicate` asks all followers if that takes too
-        long.
+        Only the voters that responded fastest last time are asked at first. `replicate` asks all followers if that
+        takes too long.
         """
         if not self.reads.wants_round or self.raft.commit < self.noop_index:
             return
@@ -217,7 +222,11 @@ class Leadership:
         return (not self.progress or self.lease.valid(now)) and self.raft.commit >= self.noop_index
 
     def confirm_reads(self) -> None:
-        """Release the pending reads once a quorum has acknowledged their heartbeat, and extend the leader lease."""
+        """Let waiting reads proceed once a quorum has acknowledged the heartbeat that confirms this server's
+        leadership.
+
+        Also extend the leader lease, during which reads need no such heartbeat.
+        """
         if self.lease.duration:
             answered = {peer: p.acked_seq for peer, p in self.progress.items()}
             answered[self.raft.node_id] = self.seq
@@ -266,7 +275,7 @@ class Leadership:
             self._snapshots[peer] = (snapshot, sender, float("-inf"))
 
     def offer_snapshot(self, peer: str) -> None:
-        """Start sending the snapshot to `peer`, which needs it regardless of its log position."""
+        """Start sending the leader's latest snapshot to `peer`, even if its log is up to date."""
         progress = self.progress.get(peer)
         if progress is not None and self.raft.snapshot is not None and progress.mode is not Mode.SNAPSHOT:
             self._start_snapshot(peer, progress)
@@ -288,13 +297,13 @@ class Leadership:
             raft.network.send(peer, chunk)
 
     def distribute(self, restore: RestoreFile) -> None:
-        """Start copying a local restore file to every member."""
+        """Start copying the file of a snapshot restore from the leader to every other member."""
         self.restore = restore
         for peer in self.progress:
             self._restores[(peer, restore.file)] = Sender(restore.file, restore.size, restore.sha256)
 
     def restore_held(self) -> bool:
-        """Return whether a quorum of voters holds a verified, durable copy of the restore file."""
+        """Return whether a quorum of voters has a verified, durable copy of the snapshot file that is being restored."""
         if self.restore is None:
             return False
         name = self.restore.file

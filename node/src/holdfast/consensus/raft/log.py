@@ -36,7 +36,7 @@ class RaftLog(JournalBase):
     # --- pysyncobj's interface ---
 
     def add(self, command: bytes, idx: int, term: int) -> None:
-        """Append one entry."""
+        """Append one entry to the Raft log, and buffer it for writing to disk."""
         entry = Entry(command, idx, term)
         self._entries.append(entry)
         self.wal.entry(entry)
@@ -45,7 +45,7 @@ class RaftLog(JournalBase):
 
     def clear(self) -> None:
         """Raise AssertionError, because only `reset` may replace the log."""
-        raise AssertionError("the log is never cleared")
+        raise AssertionError("clear() must never be called on the Raft log; only reset() may replace it")
 
     def deleteEntriesFrom(self, entryFrom: int) -> None:
         """Truncate the log from position `entryFrom` on."""
@@ -102,10 +102,10 @@ class RaftLog(JournalBase):
         return self._voted_for
 
     def onOneSecondTimer(self) -> None:
-        """Do nothing, because this log needs no timer."""
+        """Do nothing. pysyncobj requires this timer hook of a Raft log, but this log has no periodic work."""
 
     def _destroy(self) -> None:
-        """Do nothing, because the `Disk` owns the files."""
+        """Do nothing. pysyncobj calls this to close the Raft log, but the log's files are closed by its `Disk`."""
 
     # --- holdfast's additions ---
 
@@ -116,19 +116,21 @@ class RaftLog(JournalBase):
 
     @property
     def last(self) -> int:
-        """Return the index of the newest entry."""
+        """Return the index of the newest entry in the Raft log."""
         return self._entries[-1].index
 
     def term_at(self, index: int) -> int:
-        """Return the term of the entry at `index`, where first <= index <= last."""
+        """Return the election term of the Raft log entry at `index`, which must be between `first` and `last`."""
         return self._entries[index - self._entries[0].index].term
 
     def get(self, index: int) -> Entry:
-        """Return the entry at `index`, where first <= index <= last."""
+        """Return the Raft log entry at `index`, which must be between `first` and `last`."""
         return self._entries[index - self._entries[0].index]
 
     def slice(self, start: int, max_bytes: int) -> list[Entry]:
-        """Return the entries from `start` on that fit in `max_bytes`, but at least one."""
+        """Return as many Raft log entries from index `start` on as fit in `max_bytes`, but at least one if there is
+        any.
+        """
         position = start - self._entries[0].index
         taken, size = position, 0
         while taken < len(self._entries):

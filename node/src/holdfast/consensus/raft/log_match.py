@@ -70,6 +70,8 @@ def reconcile(
             return Accept(None, entries[position:], verified)
         if term_at(entry.index) != entry.term:
             if entry.index <= commit:
-                raise AssertionError(f"the leader's log conflicts with committed entry {entry.index}")
+                raise AssertionError(
+                    f"the leader's Raft log conflicts with committed entry {entry.index} of this server"
+                )
             return Accept(entry.index, entries[position:], verified)
     return Accept(None, (), verified)

@@ -33,12 +33,15 @@ class ConfigurationHistory:
         return self._items[-1][0]
 
     def append(self, index: int, configuration: Configuration) -> None:
-        """Record a configuration entry that was appended at `index`."""
+        """Record the cluster configuration that was appended to the Raft log at `index`."""
         if index > self._items[-1][0]:
             self._items.append((index, configuration))
 
     def cut(self, index: int) -> bool:
-        """Drop the configurations from `index` on. Return whether the configuration in effect changed."""
+        """Drop the cluster configurations from log `index` on, because the Raft log is truncated there.
+
+        Return whether the configuration in effect changed.
+        """
         kept = [item for item in self._items if item[0] < index] or self._items[:1]
         changed = len(kept) != len(self._items)
         self._items = kept
@@ -52,7 +55,7 @@ class ConfigurationHistory:
         return max((item for item in self._items if item[0] <= index), key=lambda item: item[0], default=self._items[0])
 
     def compact(self, index: int) -> None:
-        """Drop the configurations that a snapshot at `index` makes obsolete."""
+        """Drop the cluster configurations older than the one in effect at log `index`, which a snapshot now covers."""
         base = self.at(index)
         self._items = [base, *(item for item in self._items if item[0] > base[0])]
 

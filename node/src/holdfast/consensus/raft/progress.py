@@ -118,7 +118,9 @@ class Progress:
             self.moved_at = now
 
     def on_applied(self, applied: int, commit: int, now: float) -> None:
-        """Record that the follower has applied up to `applied` while the leader's commit index is `commit`."""
+        """Record the highest log index that the follower has `applied`, to measure how long it lags behind the leader's
+        `commit`.
+        """
         self.applied = applied
         if applied >= self._apply_end:
             self._apply_end, self._apply_began = commit, now
@@ -138,9 +140,9 @@ class Progress:
         self.sent_at = float("-inf")
 
     def behind(self, last_index: int, commit: int, now: float) -> float:
-        """Return the follower's lag in seconds: that of its log or of its applied state, whichever is greater.
+        """Return how many seconds the follower lags behind the leader, in receiving log entries or in applying them.
 
-        The state can lag more because the follower may have to load a file first.
+        The greater of the two counts. Applying can lag more, because the follower may have to load a snapshot first.
         """
         state = now - self._apply_began if self.applied < commit else 0.0
         if self.match >= last_index:
@@ -149,7 +151,7 @@ class Progress:
         return max(log, state)
 
     def lost(self, now: float) -> None:
-        """Treat the appends in flight as lost, for example after the connection broke."""
+        """Treat the unacknowledged Append messages to this follower as lost, so that their entries are sent again."""
         self.lost_at = now
         self.inflight.clear()
         if self.mode is Mode.REPLICATE:
@@ -169,7 +171,9 @@ class Progress:
         return self.next <= last_index and len(self.inflight) < timing.max_inflight
 
     def commit_due(self, commit: int, last_index: int, now: float, timing: Timing) -> bool:
-        """Return whether to send the commit index in an empty append, because no recent append has carried it."""
+        """Return whether to send this follower an Append without entries, only to tell it the leader's new commit
+        index.
+        """
         return (
             self.mode is Mode.REPLICATE
             and self.commit_sent < commit
@@ -178,7 +182,10 @@ class Progress:
         )
 
     def sent(self, last: int, now: float) -> None:
-        """Record that an append ending at index `last` was sent. For an empty append, `last` is `next` - 1."""
+        """Record that the leader sent this follower the log entries up to index `last`.
+
+        Without entries, `last` is `next` - 1.
+        """
         self.sent_at = now
         if self.mode is Mode.REPLICATE and last >= self.next:
             if not self.inflight:

@@ -80,7 +80,7 @@ class _NullPoller:
     """A poller that does nothing, because all input arrives through `Raft.receive`."""
 
     def poll(self, timeout: float) -> None:
-        """Return at once without polling any socket."""
+        """Do nothing when pysyncobj polls for network input, because holdfast's own transport delivers all messages."""
 
 
 def _disarm() -> None:
@@ -134,7 +134,7 @@ class _Outbox(transport.Transport):
         """Ignore pysyncobj's request to disconnect a server, because holdfast's `Transport` manages the connections."""
 
     def destroy(self) -> None:
-        """Do nothing, because there is nothing to close."""
+        """Do nothing when pysyncobj closes its transport, because this one has no connections."""
 
 
 NAMES = {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Raft state machine of one server, which processes steps and messages and sends the responses.
+"""The Raft algorithm of one server, which processes steps and messages and sends the responses.
 
 Production (driver.py) and the simulator drive it through the same calls: `step`, `receive`, `propose` or
 `propose_change`, `read_index` or `ask_index`, and `durable`. It never blocks, opens nothing, and reads the time only
@@ -116,7 +116,9 @@ class Raft(StateFiles):
                 self.network.send(peer, removal)
             return
         if getattr(message, "term", 0) > self.current_term + MAX_TERM_JUMP:
-            raise ValueError(f"term {message.term} is implausibly far ahead of the current term {self.current_term}")  # type: ignore[union-attr]
+            raise ValueError(
+                f"a Raft message's term {message.term} is implausibly far ahead of the current term {self.current_term}"
+            )  # type: ignore[union-attr]
         self._handlers[type(message)](peer, message, self.clock())
 
     def propose(self, command: bytes, callback: Callback) -> None:
@@ -130,7 +132,7 @@ class Raft(StateFiles):
             raise NotLeaderError("this server is not the leader")
         if self.kinds[command[0]] > self.history.latest.format:
             raise t.RefusedError(
-                f"this operation needs format {self.kinds[command[0]]}, and the data of the cluster are in format "
+                f"this operation needs format {self.kinds[command[0]]} of the stored data, and the cluster still uses format "
                 f"{self.history.latest.format}: install the same version on every server and finish the upgrade"
             )
         self._applyCommand(command, callback)
@@ -147,7 +149,10 @@ class Raft(StateFiles):
         # Refuse even if the pending change is the same one. A caller that is told "already done" may wipe or start a
         # server on that basis.
         if self._change_waits():
-            raise t.RefusedError("another configuration change is under way: try again in a moment", passing=True)
+            raise t.RefusedError(
+                "another change to the cluster's Raft configuration (its membership) is under way: try again in a moment",
+                passing=True,
+            )
         if new == latest:
             return False
         error = membership.change_error(latest, new, self.node_id)
@@ -174,10 +179,14 @@ class Raft(StateFiles):
         self._ask(self.clock())
 
     def _ask(self, now: float) -> None:
-        """Release the reads whose index is applied, and request a read index from the leader for the waiting ones.
+        """Advance a follower's pending linearizable reads.
 
-        The request also confirms the leader: the sender has not voted for another server since that leader was elected
-        (`_on_read_index`).
+        Reads proceed once this server has applied the commit index that the leader reported for them (their read
+        index). For reads that have none yet, it is requested from the leader. All reads fail if this server has no
+        working leader or cannot serve reads now.
+
+        The request also tells the leader that this follower has not voted for another server since that leader was
+        elected (`_on_read_index`).
         """
         questions, leader = self.questions, self.leader_id
         if leader is None or leader == self.node_id or self._replacing or self.removed or self.election.silent(now):
@@ -227,7 +236,10 @@ class Raft(StateFiles):
         return Configuration.unpack(command[1:]) if command[0] == t.MEMBERSHIP else None
 
     def on_configuration_proposed(self, request: Configuration) -> bool:
-        """Put a proposed configuration into effect just before pysyncobj appends it. Return False to reject it."""
+        """Put a proposed cluster configuration into effect just before pysyncobj appends it to the log.
+
+        Return False to reject it.
+        """
         if self._change_waits() or membership.change_error(self.history.latest, request, self.node_id):
             return False
         self.history.append(self.log.last + 1, request)
@@ -337,7 +349,7 @@ class Raft(StateFiles):
             self.leadership.on_heartbeat_ack(peer, m, now)
 
     def unapplied(self) -> bool:
-        """Return whether committed entries are waiting to be applied by the next step."""
+        """Return whether committed log entries are waiting for the next `step` to apply them to the key-value state."""
         return bool(self.applied < self.commit) and not self._replacing
 
     def _apply(self) -> None:
@@ -379,11 +391,13 @@ class Raft(StateFiles):
         self._believe_removal(peer == self.leader_id or not self.election.sticky(now))
 
     def _believe_removal(self, trusted: bool) -> None:
-        """Accept a peer's claim that this server was removed, unless a leader's information contradicts it.
+        """Mark this server as removed from the cluster if a peer has said so, unless this server knows of a later
+        change.
 
-        Only a former member can have been removed. While a leader is in contact, the claim of another member is
-        deferred, because it may date from before this ID was wiped and added again. If a leader's commit index covers
-        the removal and it still replicates to this server, then it has added this server again.
+        Only a former member can have been removed. While a leader is in contact, a notice from another member is
+        deferred, because it may date from before this server was wiped and added again under the same ID. The notice is
+        ignored if a leader that has committed the removal still replicates to this server, because that leader has
+        added it again.
         """
         (index, term), latest = self._removal_said, self.history.latest
         if index == 0 or not trusted or self.leadership is not None:

@@ -44,7 +44,11 @@ class PendingReads:
 
     @property
     def round_seq(self) -> int | None:
-        """Return the sequence number that a quorum must confirm, or None if no round is in flight."""
+        """Return the number of the heartbeat that a quorum must acknowledge before the current batch of reads may
+        proceed.
+
+        Return None if no batch is waiting for that.
+        """
         return self._round[0] if self._round else None
 
     def covered(self, index: int, done: Done) -> None:
@@ -52,7 +56,10 @@ class PendingReads:
         self._confirmed.append((index, done))
 
     def start(self, seq: int, commit: int) -> None:
-        """Start a round for the waiting reads, with heartbeat number `seq` and read index `commit`."""
+        """Group the waiting reads into one batch (a round) whose leader is being confirmed.
+
+        They may proceed once message number `seq` is acknowledged and the log is applied up to index `commit`.
+        """
         self._round = (seq, commit, self._waiting)
         self._waiting = []
 
@@ -67,7 +74,7 @@ class PendingReads:
             self._round = None
 
     def release(self, applied: int) -> None:
-        """Release the confirmed reads whose read index has been applied."""
+        """Let reads proceed whose leader is confirmed, if the log entries that they must see are `applied` by now."""
         if not self._confirmed:
             return
         ready = [done for index, done in self._confirmed if index <= applied]
@@ -99,7 +106,7 @@ class ReadIndexRequests(PendingReads):
 
     @property
     def idle(self) -> bool:
-        """Return whether no reads are pending."""
+        """Return whether this follower has no linearizable reads in progress."""
         return not (self._waiting or self._round or self._confirmed)
 
     def ask(self, now: float) -> int:
@@ -135,21 +142,33 @@ class Lease:
         )  # (seq, time when it was first sent) for each unconfirmed sequence number
 
     def sent(self, seq: int, now: float) -> None:
-        """Record when the leader first sent messages with sequence number `seq`. The lease counts from that time."""
+        """Record when the leader first sent messages with sequence number `seq`.
+
+        Once a quorum acknowledges them, the leader lease (the period in which no other server can be elected) counts
+        from that time.
+        """
         if self.duration:
             self._sent.append((seq, now))
 
     def confirm(self, seq: int) -> None:
-        """Extend the lease, because a quorum has acknowledged `seq` or a later number."""
+        """Extend the leader lease, the period in which no other server can be elected and reads need no heartbeats.
+
+        Call this when a quorum has acknowledged the leader's message number `seq` or a later one. The lease then runs
+        for `duration` from when that message was sent.
+        """
         sent = self._sent
         while sent and sent[0][0] <= seq:
             self.until = sent.popleft()[1] + self.duration
 
     def end(self) -> None:
-        """Disable the lease for the rest of this term."""
+        """Disable the leader lease for the rest of this term, so that reads must confirm leadership with heartbeats
+        again.
+        """
         self.duration, self.until = 0.0, float("-inf")
         self._sent.clear()
 
     def valid(self, now: float) -> bool:
-        """Return whether the lease holds, so that reads need no heartbeat round."""
+        """Return whether the leader lease still runs, so that the leader can serve reads without confirming its
+        leadership.
+        """
         return now < self.until

@@ -65,7 +65,9 @@ class Sender:
         return chunks
 
     def on_ack(self, ack: ChunkAck, now: float) -> None:
-        """Update the transfer from the offset that the receiver reported."""
+        """Update the progress of sending a snapshot or restore file, from the byte offset that the receiving server
+        reported.
+        """
         self.full = ack.full
         if ack.full:  # keep asking, because space may become free
             return
@@ -85,7 +87,9 @@ class Sender:
             self._sent_at = now
 
     def lost(self) -> None:
-        """Forget the receiver's offset after a broken connection, so that it is requested again."""
+        """Forget how much of the snapshot or restore file the receiver has, so that it is asked again after a broken
+        connection.
+        """
         self.acked, self._lower_ack = -1, None
         self._sent_at = float("-inf")
 
@@ -110,12 +114,14 @@ class Receiver:
 
     @property
     def part(self) -> str:
-        """Return the name that the file has while it is incomplete."""
+        """Return the temporary name of the snapshot or restore file while it is being received."""
         return f"part-{self.file}"
 
     @property
     def resuming(self) -> bool:
-        """Return whether an existing partial file is still being hashed."""
+        """Return whether the partial file of an interrupted snapshot transfer is still being hashed, before the
+        transfer resumes.
+        """
         return self._left > 0
 
     def find(self, disk: Disk) -> None:
@@ -140,7 +146,7 @@ class Receiver:
         self._synced = self.offset
 
     def take(self, disk: Disk, chunk: Chunk) -> bool:
-        """Write the chunk if it is intact and starts at the current offset, otherwise ignore it.
+        """Append a received chunk to the partial snapshot or restore file. Ignore it if it is damaged or out of order.
 
         Return whether the whole file has arrived. It is not verified yet.
         """
@@ -159,7 +165,10 @@ class Receiver:
         return self.offset == self.size
 
     def finish(self, disk: Disk) -> bool:
-        """Verify, sync and rename the file. If its hash is wrong, delete it, restart at offset 0 and return False."""
+        """Verify a completely received snapshot or restore file, sync it and give it its final name.
+
+        If its hash is wrong, delete it, restart the transfer at offset 0 and return False.
+        """
         if self._hash.hexdigest() != self.sha256:
             disk.remove(self.part)
             self.offset, self._synced, self._hash, self._created = 0, 0, hashlib.sha256(), False

@@ -96,13 +96,19 @@ class StateFiles(Voting):
             self._drop_file(name)
 
     def _drop_parts(self, kept: str) -> None:
-        """Delete all partially received files except `kept`. A restart may have left them behind."""
+        """Delete all partially received snapshot and restore files except `kept`.
+
+        A restart may have left them behind.
+        """
         for name in self._names():
             if name.startswith("part-") and name != kept:
                 self._remove(name)
 
     def _names(self) -> list[str]:
-        """Return the directory's file names, or [] during a resource shortage, which postpones the cleanup."""
+        """Return the names of the files in the Raft directory, for deleting obsolete ones.
+
+        Return [] if a temporary shortage, such as of file descriptors, prevents the listing.
+        """
         try:
             return self.disk.list()
         except OSError as error:
@@ -122,7 +128,10 @@ class StateFiles(Voting):
         return True
 
     def _drop_file(self, name: str) -> None:
-        """Delete a file once everything logged so far is durable and the file is not being sent."""
+        """Schedule the deletion of a snapshot or restore file.
+
+        It is deleted once the current write-ahead log records are on disk and it is not being sent to another server.
+        """
         self._garbage = [g for g in self._garbage if g[1] != name]  # an older item would delete it too early
         self._garbage.append((self.log.wal.lsn, name))
 
@@ -143,7 +152,9 @@ class StateFiles(Voting):
             self.machine.begin_restore(*self._restoring)
 
     def loading(self) -> bool:
-        """Return whether the state is being replaced from a file that this server already holds."""
+        """Return whether the key-value state is being replaced from a snapshot or restore file that is already on this
+        server.
+        """
         return self._replacing and (self._restoring is None or self._has(self._restoring[2].file))
 
     def restored(self, index: int) -> None:
@@ -227,7 +238,10 @@ class StateFiles(Voting):
         self.network.send(peer, t.ChunkAck(m.file, receiver.offset, False))
 
     def _resume_part(self) -> None:
-        """Hash the next piece of a partial file from a previous process. When done, report the offset to the sender."""
+        """Hash the next piece of a snapshot or restore file that was partly received before a restart.
+
+        When all of it is hashed, tell the sender at which offset to resume.
+        """
         receiver = self._receiver
         if receiver is None or not receiver.resuming:
             return
@@ -260,7 +274,7 @@ class StateFiles(Voting):
             return
         snapshot = Snapshot.unpack(m.snapshot)
         if not _FILE.fullmatch(snapshot.file):
-            raise ValueError("the install message names an invalid state file")
+            raise ValueError("the leader's request to install a snapshot has an invalid file name")
         if not self.can_read(snapshot.configuration):
             return
         log = self.log
@@ -292,7 +306,11 @@ class StateFiles(Voting):
         self._when_durable(peer, t.Ack(self.current_term, m.seq, True, snapshot.index, snapshot.index))
 
     def _adopt(self, peer: str, snapshot: Snapshot) -> None:
-        """Load a snapshot that covers a RESTORE entry whose file no server has any more. Later log entries are kept."""
+        """Load the leader's snapshot instead of applying a snapshot restore (RESTORE entry) whose file no server has
+        any more.
+
+        The snapshot already includes that restore. Log entries after the snapshot are kept.
+        """
         log = self.log
         if not (self.applied < snapshot.index <= log.last and log.term_at(snapshot.index) == snapshot.term):
             return

@@ -149,7 +149,7 @@ class RaftState(SyncObjAdapter):
 
     @staticmethod
     def peer(node_id: str) -> Any:
-        """Return pysyncobj's object for a server."""
+        """Return the node object with which pysyncobj identifies the server `node_id`."""
         return Peer(node_id)
 
     @property
@@ -163,7 +163,10 @@ class RaftState(SyncObjAdapter):
         self.observer.fatal(reason)
 
     def can_read(self, configuration: Configuration) -> bool:
-        """Return whether this version can read the configuration's data format. If not, stop the server."""
+        """Return whether this holdfast version can read the cluster's data format, as set in `configuration`.
+
+        If not, stop the server.
+        """
         if configuration.format > self.reads:
             self.fail(str(NewerFormatError(configuration.format, self.reads)))
         return configuration.format <= self.reads
@@ -264,7 +267,9 @@ class RaftState(SyncObjAdapter):
                 callback(None, UNKNOWN)
 
     def _forget_callbacks(self, index: int) -> None:
-        """Report an unknown outcome for the proposals up to `index`, because a snapshot replaced their entries."""
+        """Tell the callers waiting for log entries up to `index` that the outcome is unknown, because a snapshot
+        replaced those entries.
+        """
         for position in [i for i in self.callbacks if i <= index]:
             for _, callback in self.callbacks.pop(position):
                 callback(None, UNKNOWN)

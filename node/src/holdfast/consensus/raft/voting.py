@@ -30,7 +30,7 @@ class Voting(RaftState):
         elif message["type"] == "timeout_now":
             self.network.send(peer, t.TimeoutNow(self.current_term))
         else:
-            raise AssertionError(f"pysyncobj sent an unexpected {message['type']}")
+            raise AssertionError(f"pysyncobj sent a Raft message of the unexpected type {message['type']}")
 
     def campaign_now(self) -> None:
         """Campaign without waiting for the election timeout. A new single-server cluster uses this."""

@@ -33,7 +33,10 @@ def refusal(raft: Raft, peer: str, key: str, since: int) -> Refusal | None:
 
 
 def _replaced(raft: Raft, known: t.Member, since: int) -> Refusal:
-    """Reject a peer that uses a member's ID with a different key. A former member is also told of its removal."""
+    """Return the rejection for a peer that has a member's node ID but a different certificate key.
+
+    If the peer held that ID before the current member did, the rejection includes a notice that it was removed.
+    """
     index, committed = raft.history.at(raft.commit)
     told = 0 < since < known.since and committed.member(known.node_id) == known
     removal = t.Removed(index, raft.log.term_at(raft.commit)) if told else None

@@ -35,7 +35,11 @@ log = logging.getLogger("holdfast.raft")
 
 
 class Driver:
-    """The scheduler of a Raft server's steps and flushes. It calls `after_step` after every step."""
+    """The runner of a Raft server, which schedules `Raft.step` on the event loop and writes the write-ahead log in a
+    thread.
+
+    It calls `after_step` after every step.
+    """
 
     def __init__(self, raft: Raft, after_step: Callable[[], None]) -> None:
         self.raft = raft
@@ -110,7 +114,9 @@ class Driver:
         self.flush_now()
 
     def flush_now(self) -> None:
-        """Pass all buffered records to the WAL thread, unless a batch is already in flight."""
+        """Pass the buffered write-ahead log records to the writer thread, unless it is still writing the previous
+        batch.
+        """
         if not self._flushing:
             self._commit_noted = 0.0
             self._flushing = True
@@ -118,7 +124,7 @@ class Driver:
             self._queue.put(self.raft.log.take())
 
     async def flushed(self) -> None:
-        """Wait until everything logged so far, including the commit index, is on disk."""
+        """Wait until all write-ahead log records so far, including the commit index, are on disk."""
         await self._idle.wait()
         if self.raft.log.wal.pending or self.raft.log.commit_unlogged:
             self.flush_now()
@@ -147,7 +153,10 @@ class Driver:
             _failure(journal.note_end)
 
     def _persist(self, batch: Batch) -> None:
-        """Write a batch, retrying during a resource shortage until it succeeds or the server shuts down."""
+        """Write a batch of write-ahead log records to disk.
+
+        While disk space, file descriptors or memory are short, retry until the write succeeds or the server shuts down.
+        """
         journal = self.raft.log.wal
         while not journal.try_write(batch):
             if not self._waits:
@@ -160,7 +169,10 @@ class Driver:
             log.warning("writes to the Raft write-ahead log have resumed")
 
     def _tell(self, lsn: int, error: str) -> bool:
-        """Report a flush result to the event loop. Return False if the loop is closed because the process is exiting."""
+        """Report the result of a write-ahead log write to the event loop.
+
+        Return False if the loop is already closed.
+        """
         try:
             self._loop.call_soon_threadsafe(self._written, lsn, error)
         except RuntimeError:

@@ -91,7 +91,7 @@ class StateMachine:
 
     @property
     def replacing(self) -> bool:
-        """Return whether the state is being replaced and so cannot be read."""
+        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until then."""
         return not self._whole.is_set()
 
     async def whole(self) -> None:

@@ -22,7 +22,7 @@ class PeerHealth:
 
     @property
     def leading(self) -> bool:
-        """Return whether this server is the leader, and so has health data."""
+        """Return whether this server is the leader. Only the leader knows the health of the other servers."""
         return self._raft.leadership is not None
 
     @property
@@ -37,7 +37,7 @@ class PeerHealth:
 
     @property
     def term(self) -> int:
-        """Return the current term."""
+        """Return the current Raft election term."""
         return self._raft.current_term
 
     @property
@@ -95,7 +95,7 @@ class PeerHealth:
         return self._transport.announced(node_id)
 
     def connected(self, node_id: str) -> bool:
-        """Return whether there is a connection to the server."""
+        """Return whether this server has a cluster connection to the server `node_id`."""
         return self._transport.connected(node_id)
 
     def linked(self, one: str, other: str) -> bool:

@@ -135,5 +135,8 @@ def _failure(reason: int) -> Exception:
     if reason == DISCARDED:  # the entry was replaced by another one
         return NotLeaderError("leadership moved before the write was replicated; it did not take effect")
     if reason == REQUEST_DENIED:
-        return t.RefusedError("another configuration change is under way: try again in a moment", passing=True)
+        return t.RefusedError(
+            "another change to the cluster's Raft configuration (its membership) is under way: try again in a moment",
+            passing=True,
+        )
     return UnknownOutcomeError("leadership moved before the write was confirmed")

@@ -265,7 +265,9 @@ class Replica:
         self.transport.addresses = known or dict(self._credentials.addresses if self._credentials else {})
 
     def _next_snapshot(self) -> int:
-        """Return the estimated size of the next snapshot in bytes, or 0 while one is being written."""
+        """Return the estimated size in bytes of a snapshot of the current state, or 0 while a snapshot is being
+        written.
+        """
         return 0 if self.raft.saving else self.machine.state.size + _RECORD_OVERHEAD_BYTES * len(self.machine.state)
 
     def _state_fits(self) -> bool:
@@ -339,7 +341,7 @@ class Replica:
 
     @property
     def term(self) -> int:
-        """Return the current term."""
+        """Return the current Raft election term."""
         return self.raft.current_term
 
     @property
@@ -349,13 +351,13 @@ class Replica:
 
     @property
     def applied_index(self) -> int:
-        """Return the highest applied index."""
+        """Return the index of the last Raft log entry that this server has applied."""
         return self.raft.applied
 
     @property
     def written(self) -> int:
-        """Return the index of the last log entry that wrote a watched key: one with a prefix in the constructor's
-        `kept`.
+        """Return the index of the last applied log entry that wrote a key under one of the prefixes in the
+        constructor's `kept`.
         """
         return self.machine.state.written
 
@@ -366,7 +368,7 @@ class Replica:
 
     @property
     def replacing(self) -> bool:
-        """Return whether the state is being replaced and so cannot be read."""
+        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until then."""
         return self.machine.replacing
 
     async def whole(self) -> None:
@@ -404,7 +406,7 @@ class Replica:
         return quorum.reached(voters, {v for v in voters if v == self.node_id or self.transport.connected(v)})
 
     async def flushed(self) -> None:
-        """Wait until everything logged so far, including the commit index, is on disk."""
+        """Wait until all write-ahead log records so far, including the commit index, are on disk."""
         await self.driver.flushed()
 
     @property
@@ -428,7 +430,9 @@ class Replica:
         return self.transport.hello.cluster_id
 
     def wrote(self, key: str) -> bool:
-        """Return whether `key` is in the state, or appears in a log entry that may write it."""
+        """Return whether the storage key `key` exists, or may be written by a Raft log entry because that entry
+        mentions it.
+        """
         known = self.machine.state.get(key) is not None
         return known or any(key.encode() in entry.command for entry in self.raft.log[0:])
 
@@ -447,7 +451,8 @@ class Replica:
         }
 
     def freeze(self) -> tuple[Frozen, int, int, int]:
-        """Return a point-in-time view of the state, its index and term, and the index of its configuration.
+        """Return a point-in-time view of the key-value state for a snapshot, with its log index, its term, and the log
+        index of the cluster configuration at that point.
 
         Pass the view to `fsm.release` afterwards. Raises ReplacingError.
         """
@@ -458,9 +463,10 @@ class Replica:
     # --- membership ---
 
     async def add(self, member: Member) -> None:
-        """Add or replace a learner or non-voter, and discard everything that it acknowledged before.
+        """Add `member` to the cluster as a learner or non-voter, replacing any member with the same ID.
 
-        The change is committed when this returns. A wiped server must not start Raft again before that.
+        The leader forgets which log entries that ID had acknowledged. The change is committed when this returns. A
+        wiped server must not start Raft again before that.
         """
         if not await self.proposals.change(lambda old: membership.add(old, self._dated(old, member))):
             await self.read_barrier()  # nothing changed, but confirm that this server is still the leader
@@ -546,7 +552,7 @@ class Replica:
         if target is None:
             who = f"server {to} cannot" if to else "no other voter can"
             raise t.RefusedError(
-                f"{who} take over now: the target must be an unsealed voter that is connected and caught up"
+                f"{who} take over now as leader: the new leader must be an unsealed voter that is connected and caught up"
             )
         self.driver.post()
         deadline = time.monotonic() + timeout
@@ -577,7 +583,7 @@ class Replica:
         self.driver.post()
 
     def hold_off(self, seconds: float) -> None:
-        """Do not campaign for `seconds`, so that another server can win."""
+        """Keep this server from starting an election for `seconds`, so that another server can become leader."""
         self.raft.hold_off_until = clock.now() + seconds
 
     async def restore(self, name: str, sha256: str, size: int, progress: Progress) -> int:

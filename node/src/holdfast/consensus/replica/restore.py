@@ -34,7 +34,7 @@ async def restore(raft: Raft, proposals: Proposals, driver: Driver, file: t.Rest
     if leading is None or not leading.ready:
         raise t.NotLeaderError("this server is not the leader")
     if leading.restore is not None:
-        raise t.RefusedError("another restore is under way: wait until it is done")
+        raise t.RefusedError("another snapshot restore is under way: wait until it is done")
     leading.distribute(file)
     try:
         try:

@@ -59,7 +59,10 @@ class Handshakes:
         return len(self._open)
 
     def enter(self, new: Any, source: str) -> Any:
-        """Register a handshake from address `source`. Return the handshake to evict, or None."""
+        """Register a new TLS handshake from the IP address `source`.
+
+        Return an older one to abort if a limit is reached, or None.
+        """
         count = Counter(self._open.values())
         gives = source if count[source] >= MAX_HANDSHAKES_PER_ADDRESS else ""
         if not gives and len(self._open) >= MAX_HANDSHAKES:
@@ -97,7 +100,7 @@ class Acceptor:
         self._rounds = FairScheduler()
 
     def start(self, sockets: list[socket.socket]) -> None:
-        """Start accepting connections on `sockets`. `stop` closes them."""
+        """Start accepting connections from other servers on the cluster port's `sockets`. `stop` closes them."""
         self._sockets = sockets
         for item in self._sockets:
             self._spawn(self._accept(item))
@@ -171,7 +174,7 @@ async def hand_over(connection: socket.socket, protocol: Any, context: ssl.SSLCo
 
 
 async def readable(connection: socket.socket) -> None:
-    """Wait until the peer sends data or disconnects."""
+    """Wait until the socket `connection` has data to read or is closed by the other side."""
     loop = asyncio.get_running_loop()
     future: asyncio.Future[None] = loop.create_future()
     loop.add_reader(connection, lambda: None if future.done() else future.set_result(None))

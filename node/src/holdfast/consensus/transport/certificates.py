@@ -51,10 +51,10 @@ class Port(Protocol):
     """The methods of the cluster transport that `Certificates` calls after a TLS certificate or CA changes."""
 
     def use(self, contexts: Contexts) -> None:
-        """Use these TLS contexts for new connections."""
+        """Use these TLS contexts for new connections on the cluster port."""
 
     def renew(self) -> None:
-        """Replace the current connections, because their certificates may no longer be trusted."""
+        """Reconnect to all other servers, because the certificates of the current connections may no longer be trusted."""
 
 
 class Certificates:
@@ -86,7 +86,10 @@ class Certificates:
         return request.public_bytes(serialization.Encoding.PEM).decode()
 
     async def follow(self, authorities: Sequence[str]) -> None:
-        """Trust exactly these CAs (PEM) from now on, and store them. Raises OSError, ValueError or WalError."""
+        """Store these CA certificates (PEM) as the only ones that this server trusts on the cluster port.
+
+        Raises OSError, ValueError or WalError.
+        """
         pem, before = "\n".join(authorities), set(self.trusted)
         if set(fingerprints(pem)) == before:
             return
@@ -103,9 +106,9 @@ class Certificates:
         own = x509.load_pem_x509_certificate(self._credentials.certificate.read_bytes())
         authorities = x509.load_pem_x509_certificates(self._credentials.ca_pem.encode())
         if (new.public_key(), new.subject) != (own.public_key(), own.subject):
-            raise ValueError("the new certificate is for another server")
+            raise ValueError("the new certificate for the cluster port is for another server: its name or key differs")
         if not any(_signed(new, authority) for authority in authorities):
-            raise ValueError("the new certificate is from a CA that this server does not trust")
+            raise ValueError("the new certificate for the cluster port is from a CA that this server does not trust")
         await self._change(lambda: transport_credentials.renew(self._folder, certificate))
 
     async def _change(self, write: Callable[[], transport_credentials.Credentials]) -> None:

@@ -32,7 +32,10 @@ class Owner(Protocol):
     hello: Hello
 
     def pending(self, connection: Connection) -> bool:
-        """Register a connection that is waiting for its hello. Return False if the peer has too many of them."""
+        """Register a new cluster connection whose peer has not yet identified itself with a hello frame.
+
+        Return False if that peer already has too many such connections.
+        """
 
     def on_frame(self, connection: Connection, kind: int, payload: bytes) -> None:
         """Handle a frame that `connection` received. Raise WireError to reject it and close the connection."""
@@ -83,7 +86,9 @@ class Connection(asyncio.Protocol):
         self._timer = asyncio.get_running_loop().call_later(HELLO_TIMEOUT, self.refuse, "no hello in time")
 
     def data_received(self, data: bytes) -> None:
-        """Split received data into frames and pass them to the owner."""
+        """Split the bytes received from another server into frames, and pass each to the transport that owns this
+        connection.
+        """
         if self.transport.is_closing():
             return
         self.heard = asyncio.get_running_loop().time()
@@ -122,7 +127,9 @@ class Connection(asyncio.Protocol):
         self.send(HELLO, self._owner.hello.pack())
 
     def hand_over(self, protocol: StreamConnection) -> None:
-        """Hand the connection to a stream protocol, starting with the next frame."""
+        """Switch this cluster connection to carrying forwarded requests: `protocol` receives all frames after the
+        current one.
+        """
         self._stop_timer()
         self._next = protocol
 
@@ -153,12 +160,14 @@ class Connection(asyncio.Protocol):
 
     @property
     def backlog(self) -> int:
-        """Return the number of bytes waiting to be sent."""
+        """Return the number of bytes that wait in this connection's send buffer."""
         size: int = self.transport.get_write_buffer_size()
         return size
 
     def refuse(self, why: str, message: Message | None = None) -> None:
-        """Log the reason and close the connection, after sending `message` if one is given."""
+        """Reject the peer of this cluster connection: log the reason `why`, send it `message` if given, and close the
+        connection.
+        """
         refusals.note(self.peer, str(self.transport.get_extra_info("peername")), why)
         if message is None:
             self.transport.abort()

@@ -95,7 +95,8 @@ def _write(folder: Path, name: str, text: str) -> None:
 
 
 def trust(folder: Path, ca_pem: str) -> Credentials:
-    """Replace the trusted CAs and return the updated credentials.
+    """Replace the trusted CAs in this server's stored credentials for the cluster port, and return the updated
+    credentials.
 
     Fields that a newer version stored are preserved. Raises OSError or WalError.
     """
@@ -105,7 +106,10 @@ def trust(folder: Path, ca_pem: str) -> Credentials:
 
 
 def renew(folder: Path, cert_pem: str) -> Credentials:
-    """Replace the certificate, keeping its key, and return the updated credentials. Raises OSError or WalError."""
+    """Replace this server's stored certificate for the cluster port, and return the updated credentials.
+
+    The private key stays the same. Raises OSError or WalError.
+    """
     _write(folder, _CERTIFICATE, cert_pem)
     return _changed(folder)
 
@@ -127,7 +131,11 @@ def confirm(folder: Path) -> None:
 
 
 def revoke(folder: Path) -> None:
-    """Mark the credentials as unconfirmed, so that the server's data may be deleted. Raises OSError."""
+    """Mark this server's cluster credentials as unconfirmed, so that it can start without its Raft data once that is
+    deleted.
+
+    Raises OSError.
+    """
     if (folder / NAME).exists():
         os.rename(folder / NAME, folder / _NEW)
         _sync(folder)
@@ -179,4 +187,6 @@ def load(folder: Path) -> Credentials | None:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        raise WalError(f"{path} cannot be used ({reason}): restore it; {repair_hint('', None)}") from None
+        raise WalError(
+            f"the server's identity file {path} cannot be used ({reason}): restore it; {repair_hint('', None)}"
+        ) from None

@@ -45,7 +45,7 @@ class FrameSplitter:
             while len(buffer) - position >= HEADER.size:
                 length, kind = HEADER.unpack_from(buffer, position)
                 if length > self.limit:
-                    raise WireError(f"a frame of {length} bytes exceeds the size limit")
+                    raise WireError(f"a frame of {length} bytes exceeds the size limit for messages between servers")
                 end = position + HEADER.size + length
                 if len(buffer) < end:
                     break
@@ -61,7 +61,7 @@ class FrameSplitter:
         return bool(self._buffer)
 
     def rest(self) -> bytes:
-        """Remove and return the bytes that have not been parsed yet."""
+        """Remove and return the received bytes that have not been split into frames yet."""
         rest = bytes(self._buffer)
         self._buffer.clear()
         return rest

@@ -42,7 +42,9 @@ class PeerMap:
         self._places[peer] = places
 
     def forget(self, peer: str) -> None:
-        """Drop the reports of a peer that has disconnected."""
+        """Drop the list of servers that `peer` was connected to, and the addresses it gave for them, because it has
+        disconnected.
+        """
         self._links.pop(peer, None)
         self._places.pop(peer, None)
 

@@ -224,7 +224,8 @@ class Pool:
         """
         if len(head) > MAX_HEAD:
             raise StreamError(
-                f"the head of the request has {len(head)} bytes, but only {MAX_HEAD} can be forwarded", sent=False
+                f"the request's path and headers have {len(head)} bytes, but only {MAX_HEAD} can be forwarded",
+                sent=False,
             )
         if self._closed:
             raise StreamError(self._closed, sent=False)
@@ -238,7 +239,10 @@ class Pool:
             async with asyncio.timeout(time_left):
                 connection = await self._connection(loop)
         except TimeoutError:
-            raise StreamError(f"there was no connection to {self.peer} in {time_left:.0f} s", sent=False) from None
+            raise StreamError(
+                f"no connection to {self.peer} for forwarding the request became available within {time_left:.0f} s",
+                sent=False,
+            ) from None
         return await connection.ask(head, body, None if end is None else max(0.0, end - loop.time()))
 
     async def _connection(self, loop: asyncio.AbstractEventLoop) -> ClientConnection:
@@ -287,7 +291,11 @@ class Pool:
                 waiter.set_exception(StreamError(reason, sent=False))
 
     def release(self, connection: ClientConnection) -> None:
-        """Give a free connection to the next waiting request, or keep it idle."""
+        """Give a connection whose forwarded request has ended to the next waiting request, or keep it in the pool as
+        idle.
+
+        It is closed instead if it predates a certificate change.
+        """
         if connection in self._outdated:
             connection.transport.abort()
             return
@@ -300,7 +308,7 @@ class Pool:
         self._idle.append(connection)
 
     def gone(self, connection: ClientConnection) -> None:
-        """Forget a closed connection, and dial another if requests are waiting."""
+        """Remove a closed connection from the pool, and open another if requests are waiting to be forwarded."""
         self._connections.discard(connection)
         self._outdated.discard(connection)
         if connection in self._idle:
@@ -309,7 +317,10 @@ class Pool:
             self._dial_more()
 
     def close_stale(self) -> None:
-        """Close idle and stalled connections. Call this a few times per second."""
+        """Close the pool's connections that have been idle too long or are stuck in mid-frame.
+
+        Call this a few times per second.
+        """
         now = asyncio.get_running_loop().time()
         for connection in list(self._connections):
             if connection.overdue(now) or (

@@ -56,22 +56,25 @@ class StreamServer:
         return connection
 
     def gone(self, connection: _ServerConnection) -> None:
-        """Forget a closed connection."""
+        """Stop tracking an inbound connection for forwarded requests, because it has closed."""
         self._connections.discard(connection)
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Start a handler as a task. `stop` cancels it and waits for it to end."""
+        """Run the handler of a forwarded request as a task. `stop` cancels it and waits for it to end."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
 
     def peers(self) -> set[str]:
-        """Return the IDs of the connected servers."""
+        """Return the IDs of the servers that have a connection open for forwarding requests to this server."""
         return {connection.peer for connection in self._connections}
 
     def close_stale(self) -> None:
-        """Close idle and stalled connections. Call this a few times per second."""
+        """Close the inbound connections for forwarded requests that are idle, stalled or expired.
+
+        Call this a few times per second.
+        """
         now = asyncio.get_running_loop().time()
         for connection in list(self._connections):
             if connection.stale(now):
@@ -112,7 +115,7 @@ class _ServerConnection(StreamConnection):
         self.until = float("inf")
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Tell the client that this server accepts requests."""
+        """Tell the server that opened this connection that it may now forward requests on it."""
         super().connection_made(transport)
         self.put(frames.FORWARD)
 
@@ -170,7 +173,10 @@ class _ServerConnection(StreamConnection):
                 "a request from another server failed",
                 extra={"fields": {"peer": self.peer, "error": type(error).__name__, "reason": str(error)}},
             )
-            self.put(frames.ABORT, streams.pack_abort(BROKEN, "the server failed to handle the request"))
+            self.put(
+                frames.ABORT,
+                streams.pack_abort(BROKEN, "the leader failed to handle the forwarded request; its log says why"),
+            )
         finally:
             self._task = None
             body.discard()

@@ -64,11 +64,11 @@ class IncomingBody:
 
     @property
     def ended(self) -> bool:
-        """Return whether no more data will arrive."""
+        """Return whether no more data will arrive for this request or response body."""
         return self._ended
 
     def put(self, piece: bytes) -> None:
-        """Buffer a received piece of the body."""
+        """Buffer a piece of a request or response body that has arrived from another server."""
         if self._ended or not piece:
             return
         self._pieces.append(piece)
@@ -78,18 +78,22 @@ class IncomingBody:
         self._wake()
 
     def end(self) -> None:
-        """Mark the body as complete."""
+        """Record that the whole request or response body has arrived from the other server."""
         self._close()
 
     def fail(self, error: Exception) -> None:
-        """Drop the unread data and make the reader raise `error`."""
+        """Abort an incomplete request or response body: drop its unread data, and raise `error` in the code that
+        iterates over it.
+        """
         if not self._ended:
             self._error = error
             self._pieces.clear()
             self._close()
 
     def discard(self) -> None:
-        """Drop the buffered data and all future data, because the reader is finished."""
+        """Drop the rest of a request or response body, including data that arrives later, because it is no longer
+        needed.
+        """
         self._pieces.clear()
         self._close()
 
@@ -193,11 +197,14 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
     # --- receiving ---
 
     def get_buffer(self, sizehint: int) -> memoryview:
-        """Return the shared read buffer. Allocating one per read would take a quarter of a small request's time."""
+        """Return the buffer into which asyncio reads from the socket.
+
+        All stream connections share it, because allocating one per read would take a quarter of a small request's time.
+        """
         return _inbox
 
     def buffer_updated(self, nbytes: int) -> None:
-        """Process the `nbytes` that were read into the shared buffer."""
+        """Process the `nbytes` that asyncio has just read from the socket into the buffer from `get_buffer`."""
         self.received(_inbox[:nbytes])
 
     def received(self, data: bytes | memoryview) -> None:
@@ -218,7 +225,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
 
     @abc.abstractmethod
     def on_frame(self, kind: int, payload: bytes) -> None:
-        """Handle a frame. Raise WireError to reject it and close the connection."""
+        """Handle one frame received from the other server. Raise WireError to reject it and close the connection."""
 
     def on_unexpected_frame(self, kind: int) -> None:
         """Raise WireError for a known frame type that is not expected now. Ignore frame types from newer versions."""
@@ -226,7 +233,9 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
             raise WireError(f"the peer sent an unexpected frame of kind {kind}")
 
     def flow(self, full: bool) -> None:
-        """Pause reading if `full` is True, otherwise resume it."""
+        """Pause reading from the connection while the buffer of the incoming body is `full`, and resume reading
+        otherwise.
+        """
         if full == self._reading_paused or self.transport.is_closing():
             return
         self._reading_paused = full
@@ -238,7 +247,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
             self.transport.resume_reading()
 
     def overdue(self, now: float) -> bool:
-        """Return whether a partial frame has timed out. `now` is the event loop's time."""
+        """Return whether a frame has begun to arrive but was not completed in time. `now` is the event loop's time."""
         return (
             self._half_since is not None
             and not self._reading_paused
@@ -269,7 +278,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
         self.flush()
 
     def flush(self) -> None:
-        """Write the queued frames."""
+        """Send the queued frames to the other server in one write."""
         out, self._out, self._out_size = self._out, [], 0
         if out and not self.transport.is_closing():
             self.transport.write(out[0] if len(out) == 1 else b"".join(out))

@@ -263,17 +263,25 @@ class Transport:
                 )
 
     def pending(self, connection: Connection) -> bool:
-        """Register a connection that is waiting for its hello. Return False if the peer has too many of them."""
+        """Register a new cluster connection whose peer has not yet identified itself with a hello frame.
+
+        Return False if that peer already has too many such connections.
+        """
         if sum(other.peer == connection.peer for other in self._pending) >= _MAX_PENDING_HELLOS:
             return False
         self._pending.add(connection)
         return True
 
     def on_frame(self, connection: Connection, kind: int, payload: bytes) -> None:
-        """Handle a frame. Raises WireError for an invalid one, which closes the connection."""
+        """Handle one frame received from another server.
+
+        Raises WireError for an invalid one, which closes the connection.
+        """
         if connection.hello is None:
             if kind not in (HELLO, FORWARD):
-                raise codec.WireError("the first frame is not a hello")
+                raise codec.WireError(
+                    "the first frame is not a hello, with which a peer must identify itself on the cluster port"
+                )
             hello = Hello.unpack(payload)
             hello.check(connection.peer, self.hello.cluster_id)
             self._pending.discard(connection)
@@ -327,7 +335,10 @@ class Transport:
         return life, now - min(since, default=now)
 
     def _heard(self, peer: str) -> bool:
-        """Return whether a peer has sent data recently. A hung process must not lock out its replacement."""
+        """Return whether `peer` has sent data recently.
+
+        If not, it may be hung, and a new process with its node ID is accepted.
+        """
         now = asyncio.get_running_loop().time()
         return any(now - connection.heard < clone_guard.REPORT_TTL_S for connection in self._connections.get(peer, ()))
 
@@ -433,7 +444,7 @@ class Transport:
         async def dial(protocol: StreamConnection) -> None:
             known = self.announced(peer) or self.addresses.get(peer)
             if not known:
-                raise OSError(f"the address of {peer} is not known")
+                raise OSError(f"the cluster address of server {peer} is not known")
             transport = await self._connect(lambda: protocol, known)
             refused = self._refusal(peer, peer_key_fingerprint(transport), 0)
             if refused:

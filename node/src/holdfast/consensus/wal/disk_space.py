@@ -83,9 +83,9 @@ class DiskSpace:
         return self._open and self._take(size, DELETION_RESERVE_BYTES)
 
     def last(self, size: int) -> bool:
-        """Reserve `size` bytes for a log entry, using even the space that is kept for deletions.
+        """Claim disk space for a log entry of `size` bytes, and return whether it fits.
 
-        Return whether they fit.
+        Unlike an ordinary client write, this may use the last free bytes, which are kept for deletions.
         """
         if clock.now() - self.asked > _CHECK_INTERVAL_S:
             self._check_space()
@@ -98,8 +98,10 @@ class DiskSpace:
         return self._roomy and self._left > DELETION_RESERVE_BYTES
 
     def stepped(self) -> None:
-        """Stop counting the space granted before the previous Raft step as pending, because those entries are now
-        logged.
+        """Update the disk space accounting after a Raft step.
+
+        Writes that were admitted before the previous step are in the write-ahead log by now, so they no longer count as
+        pending.
         """
         self._waiting, self._granted = self._granted, 0
 

@@ -59,7 +59,7 @@ _SEGMENT = re.compile(r"wal-[0-9]{16}\.seg")
 
 @dataclass(slots=True)
 class _Scan:
-    """State of a recovery scan over all segments."""
+    """The results collected so far while the segment files of the write-ahead log are read at startup."""
 
     result: Recovered
     reads: int
@@ -100,7 +100,8 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
             # would disprove that, because the header is durable before the first flush begins.
             if _durable_beyond(int(name[4:-4]), data, 0) is not None:
                 raise CorruptionError(
-                    f"{name}: offset 0 is damaged but entries after it were durable: the disk has lost data"
+                    f"{name}: offset 0 is damaged but entries after it were durable: "
+                    "the disk has lost data of the Raft write-ahead log"
                 )
             unfinished = name
             break
@@ -138,7 +139,9 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
 
 
 def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
-    """Raise CorruptionError if the log ends before the position that is known to have been durable."""
+    """Raise CorruptionError if the write-ahead log is shorter than its tail marker `newest` says, so that entries were
+    lost.
+    """
     name = segment_name(newest.sequence)
     last, end = (segments[-1].sequence, segments[-1].end) if segments else (0, 0)
     if newest.sequence < last:  # power was lost after a segment was started but before anything in it was acknowledged
@@ -150,17 +153,18 @@ def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
         )
     if size < newest.size:
         raise CorruptionError(
-            f"{name}: offset {size} is the end of the file, which had {newest.size} bytes before: restore the whole file"
+            f"{name}: offset {size} is the end of the file, which had {newest.size} bytes before, "
+            "so this segment of the write-ahead log was truncated: restore the whole file"
         )
     if newest.sequence > last or end < newest.end:
         raise CorruptionError(
             f"{name}: offset {end if newest.sequence == last else 0} is damaged but was durable up to offset {newest.end}: "
-            "the disk has lost data"
+            "the disk has lost data of the Raft write-ahead log"
         )
 
 
 def _settle_tail(disk: Disk, segment: Segment, last_flush: int) -> None:
-    """Make the replayed tail durable before the server acts on it.
+    """Write the last records of the write-ahead log to disk again at startup, before the server relies on them.
 
     If a process died between write and fdatasync, or its fdatasync failed, its last flush exists only in the page
     cache. The flush is rewritten before the sync, because the kernel marks pages clean after a failed sync.
@@ -222,7 +226,8 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
                 scan.last_flush = offset
             elif kind not in KINDS:
                 raise WalError(
-                    f"{name}: offset {offset}: a record of kind {kind}, which this version does not know: install the version "
+                    f"{name}: offset {offset}: the write-ahead log has a record of kind {kind}, "
+                    "which this version does not know: install the version "
                     "that wrote it; nothing was changed"
                 )
             else:
@@ -231,19 +236,23 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
             raise CorruptionError(f"{name}: offset {offset}: {error}") from None
         end = after
     if end == 0:
-        raise CorruptionError(f"{name}: offset 0: no readable header: restore the file")
+        raise CorruptionError(
+            f"{name}: offset 0: this write-ahead log segment has no readable header: restore the file"
+        )
     damaged = _durable_beyond(sequence, data, end)
     if damaged is not None:
         raise CorruptionError(
-            f"{name}: offset {end} is damaged but was durable up to offset {damaged}: the disk has lost data"
+            f"{name}: offset {end} is damaged but was durable up to offset {damaged}: "
+            "the disk has lost data of the Raft write-ahead log"
         )
     scan.segments.append(Segment(sequence, prev_index, end, len(data)))
 
 
 def _durable_beyond(sequence: int, data: bytes, end: int) -> int | None:
-    """Return the durable offset from a later FLUSH record if it is beyond `end`, otherwise None.
+    """Return an offset beyond `end` up to which a write-ahead log segment was once synced, or None if there is none.
 
-    Such a record proves that the data at `end` is corrupt and not merely a torn write.
+    The offset comes from a FLUSH record after `end`. It proves that the unreadable data at `end` is corrupt, and not
+    merely a write that a crash interrupted.
     """
     at = data.find(MAGIC, end)
     while at >= 0:
@@ -264,7 +273,8 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
         raise NewerFormatError(fields[0], scan.reads)
     if fields[0] < BASE:
         raise WalError(
-            f"{name}: offset 0: written by a version before the first release, which this one does not read: save a "
+            f"{name}: offset 0: this write-ahead log was written by a version before the first release, "
+            "which this version cannot read: save a "
             "snapshot with that version and restore it into a new cluster; nothing was changed"
         )
     _, sequence, cluster_id, node_id, prev_index, prev_term, term, voted, commit, snapshot, removed, leader_commit = (
@@ -272,24 +282,27 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
     )
     if segment_name(sequence) != name:
         raise CorruptionError(
-            f"{name}: offset 0 says it is {segment_name(sequence)}: the files were mixed up; restore them"
+            f"{name}: offset 0: the header of this write-ahead log segment says it is {segment_name(sequence)}: "
+            "the files were mixed up; restore them"
         )
     result = scan.result
     term, voted = _vote(term, voted)
     if any(type(number) is not int for number in (prev_index, prev_term, commit, leader_commit)):
-        raise ValueError("the segment header has a field of the wrong type")
+        raise ValueError("the header of the write-ahead log segment has a field of the wrong type")
     if not result.entries:
         result.entries.append(Entry(b"\x01", prev_index, prev_term))
         result.cluster_id, result.node_id = cluster_id, node_id
     elif (cluster_id, node_id) != (result.cluster_id, result.node_id):
         raise CorruptionError(
-            f"{name}: offset 0: it belongs to another server or cluster ({node_id} of {cluster_id}, the segments before it to "
+            f"{name}: offset 0: this write-ahead log segment belongs to another server or cluster "
+            f"({node_id} of {cluster_id}, the segments before it to "
             f"{result.node_id} of {result.cluster_id}): restore the right files"
         )
     elif result.entries[-1].index != prev_index or result.entries[-1].term != prev_term:
         raise CorruptionError(
             f"{name}: offset 0 continues after entry {prev_index}, but {segment_name(scan.segments[-1].sequence)} ends with "
-            f"entry {result.entries[-1].index} at offset {scan.segments[-1].end}: entries are lost"
+            f"entry {result.entries[-1].index} at offset {scan.segments[-1].end}: "
+            "entries are lost between these two segments of the write-ahead log"
         )
     result.term, result.voted_for, result.commit = term, voted, max(commit, result.commit)
     result.snapshot = Snapshot.unpack(snapshot) if snapshot else None
@@ -299,7 +312,7 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
 
 def _vote(term: Any, voted_for: Any) -> tuple[int, str | None]:
     if type(term) is not int or not isinstance(voted_for, str | None):
-        raise ValueError("the stored term or vote has the wrong type")
+        raise ValueError("the election term or vote in the write-ahead log has the wrong type")
     return term, voted_for
 
 

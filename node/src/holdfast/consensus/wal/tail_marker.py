@@ -82,7 +82,10 @@ class TailMarkerFile:
         self.recorded, self._place = newest, _SLOT_BYTES - self._place
 
     def create(self, newest: TailMarker) -> None:
-        """Create the marker file. Its name becomes durable with the next `sync_dir`."""
+        """Create the file that records where the write-ahead log ends.
+
+        Its name becomes durable with the next `sync_dir`.
+        """
         self._disk.create(NAME, 2 * _SLOT_BYTES)
         self.write(newest)
 

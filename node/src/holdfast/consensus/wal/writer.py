@@ -173,7 +173,7 @@ class Wal:
 
     @property
     def pending(self) -> bool:
-        """Return whether there are records to flush."""
+        """Return whether any write-ahead log records are buffered and waiting to be written to disk."""
         return bool(self._buffer)
 
     def append(self, kind: int, payload: bytes) -> int:
@@ -194,12 +194,17 @@ class Wal:
         return self.append(META, msgpack.packb([term, voted_for]))
 
     def commit(self, index: int) -> int:
-        """Buffer the commit index. It is only a hint after a restart and is never needed for safety."""
+        """Buffer a write-ahead log record of the commit index.
+
+        It is only a hint after a restart and is never needed for safety.
+        """
         self._head.commit = index
         return self.append(COMMIT, U64.pack(index))
 
     def leader_commit(self, index: int) -> int:
-        """Buffer a leader's commit index, which may be beyond the end of this log."""
+        """Buffer a write-ahead log record of the commit index that a leader reported, which may be beyond this server's
+        last entry.
+        """
         self._head.leader_commit = index
         return self.append(LEADER_COMMIT, U64.pack(index))
 
@@ -209,7 +214,10 @@ class Wal:
         return self.append(CUT, ENTRY_HEAD.pack(index, prev_term))
 
     def snap(self, snapshot: Snapshot, keep_from: int) -> int:
-        """Buffer a snapshot record. Segments whose entries are all below `keep_from` may then be deleted."""
+        """Buffer a write-ahead log record saying that `snapshot` was saved.
+
+        Segment files whose entries are all below the index `keep_from` may then be deleted.
+        """
         self._head.snapshot = snapshot
         self._drop_below = keep_from
         return self.append(SNAP, msgpack.packb(snapshot.pack()))
@@ -228,7 +236,7 @@ class Wal:
         return self.append(REMOVED, b"")
 
     def take(self) -> Batch:
-        """Empty the buffer and return its records as a batch for `write`."""
+        """Remove all buffered write-ahead log records, and return them as one batch for `write`."""
         batch = Batch(self._buffer, self._buffered, self.lsn, self._taken, self._drop_below)
         self._under_way += self._buffered
         self._buffer, self._buffered = [], 0
@@ -274,7 +282,7 @@ class Wal:
             self._drop(batch.drop_below)
 
     def capacity(self, free: int) -> int:
-        """Return how many bytes can safely be logged, given `free` bytes of disk above the reserve.
+        """Return how many more bytes the write-ahead log can safely take, if `free` bytes of the disk are usable.
 
         With plenty of free space, future segments count too, at half their size because a batch that does not fit
         starts a new segment. Otherwise a snapshot could take the free space at any moment, so only allocated space
@@ -357,12 +365,14 @@ class Wal:
         return segment
 
     def note_end(self) -> None:
-        """Durably record the current end of the log in the tail marker. Raises OSError like `write`."""
+        """Durably record where the write-ahead log ends in the tail marker file. Raises OSError like `write`."""
         segment = self._segments[-1]
         self._newest.write(TailMarker(segment.sequence, segment.end, segment.size))
 
     def _drop(self, index: int) -> None:
-        """Recycle segments whose entries are all below `index` (the next segment then starts at or below it)."""
+        """Delete the write-ahead log's oldest segment files, whose entries are all below `index`, keeping a few for
+        reuse.
+        """
         changed = False
         kept = SPARES if self._disk.free() >= MARGIN else 1  # a nearly full disk needs the space for a snapshot
         try:

@@ -74,7 +74,10 @@ class AuditBroker:
         return {name: value for name, value in found if value is not None}
 
     async def _any(self, calls: Iterable[Awaitable[PendingWrite | None]]) -> bool:
-        """Return whether at least one device wrote the entry. Slower devices finish in the background."""
+        """Wait until one audit device has written an entry, and return False if all fail.
+
+        Slower ones finish in the background.
+        """
         pending: set[PendingWrite] = set()
         written = False
         for call in calls:

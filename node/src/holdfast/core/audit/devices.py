@@ -122,7 +122,7 @@ class Devices:
         self._replace(now)
 
     def drop(self) -> None:
-        """Close all devices. Call this when the server is sealed."""
+        """Close all audit devices. Call this when the server is sealed."""
         self._replace({})
 
     def _replace(self, now: dict[str, EnabledDevice]) -> None:
@@ -134,7 +134,7 @@ class Devices:
                 running.retire()
 
     def reopen(self) -> None:
-        """Reopen all devices after log rotation."""
+        """Close and reopen the outputs of all audit devices, for example after log rotation."""
         for running in self.running.values():
             running.reopen()
 

@@ -149,10 +149,10 @@ class EntryFormatter:
         return {"time": _time(datetime.now(UTC)), "type": kind, "auth": auth, "request": about}
 
     def _sent(self, request: Request, mount: MountEntry | None) -> _Data:
-        """Return the data of a request, with the rules for hashing it.
+        """Return a request's data for its audit log entry, with the rules for which of its fields are hashed.
 
-        An unknown field name with an empty value is hashed too. A badly quoted body that is parsed as a form turns into
-        such a name, and may contain secrets.
+        The name of an unknown field with an empty value is hashed too. A badly quoted body that is parsed as a form
+        turns into such a name, and may contain secrets.
         """
         row, data = request.mount_route or request.route, request.data
         kinds = {item.name: item.kind for item in row.parameters} if row is not None else {}

@@ -104,7 +104,9 @@ class AuditTable:
         return self._stored.entries
 
     def salt(self, path: str) -> Salt | None:
-        """Return the salt of the device at `path`, or None."""
+        """Return the key (salt) with which the audit device at `path` hashes values, or None if there is no such
+        device.
+        """
         return next((self._stored.salts.get(entry.uuid) for entry in self.entries if entry.path == path), None)
 
     async def load(self, barrier: Barrier) -> None:
@@ -117,7 +119,10 @@ class AuditTable:
             await self._load(barrier)
 
     async def enable(self, device: DeviceConfig) -> None:
-        """Test a new device on this server, and add it to the table. Raises ApiError 400 and StorageError."""
+        """Test a new audit device on this server, and enable it for the whole cluster.
+
+        Raises ApiError 400 and StorageError.
+        """
         settings = self._devices.settings
         if not settings.by_api:
             raise ApiError(
@@ -138,7 +143,7 @@ class AuditTable:
             await self._load(self._barrier)
 
     async def disable(self, path: str) -> None:
-        """Remove a device and its salt, if it exists.
+        """Disable the audit device at `path`, if it exists, and delete its hashing key (salt).
 
         Raises ApiError 400 if the device is declared in the configuration, and StorageError.
         """
@@ -169,7 +174,7 @@ class AuditTable:
         self._wake.set()
 
     def close(self) -> None:
-        """Drop the salts from memory and close the devices."""
+        """Close the audit devices, and drop their hashing keys (salts) from memory."""
         self._closed, self._stored = True, _EMPTY_TABLE
         self._watching.cancel()
         self._devices.drop()

@@ -227,9 +227,9 @@ async def _store(storage: Backend, first_server: Identity | None, values: dict[s
 
 
 def wipe(storage: Backend, then: str) -> str:
-    """Return instructions for wiping a server's unusable Raft state, ending with the step `then`.
+    """Return instructions for an operator to wipe a server's unusable Raft data, with `then` as the last step.
 
-    They leave shared storage alone.
+    With `ha_storage`, they name only Raft's directory, and not the storage that all servers share.
     """
     what = "the path of its ha_storage block (not that of storage)" if storage.shared else "its data directory"
     return f"stop the server, wipe {what}, start it and {then}"

@@ -48,17 +48,20 @@ class Loader:
 
     @property
     def empty(self) -> bool:
-        """Return whether the in-memory state is unusable, because it was never loaded or the stored state has been
-        replaced.
+        """Return whether the server's in-memory copy of the keyring and mount tables is unusable.
+
+        It is if it was never loaded, or if the stored data has been replaced since, as by a snapshot restore.
         """
         return self._replaced or not self._loaded
 
     def current(self) -> bool:
-        """Return whether the in-memory state is up to date and was loaded in the current term."""
+        """Return whether the in-memory keyring and mount tables are up to date and were loaded since the last leader
+        change.
+        """
         return not (self._wanted or self.empty) and (self._ha is None or self._term == self._ha.term)
 
     def follows(self) -> bool:
-        """Return whether a standby's in-memory state matches the current revision of the stored state."""
+        """Return whether a standby's in-memory keyring and mount tables are up to date with its storage."""
         return self._loaded and not (self._wanted or self._replaced) and self._revision == self._revision_now()
 
     async def follow(self, timeout: float) -> bool:
@@ -87,7 +90,10 @@ class Loader:
             self._task = asyncio.get_running_loop().create_task(self._load())
 
     async def wait(self, timeout: float) -> bool:
-        """Wait until loading has finished or the server is sealed. Return False after `timeout` seconds."""
+        """Wait until the keyring and mount tables are loaded from storage, or the server is sealed.
+
+        Return False if that takes more than `timeout` seconds.
+        """
         if not self._wanted and not self._replaced and not self.current():  # A new term has begun without an event.
             self.demand()
         try:
@@ -102,7 +108,10 @@ class Loader:
         self._opened.stop()
 
     def end(self) -> None:
-        """Stop loading for good and wake all waiters. Call this when the server is sealed."""
+        """Stop loading the keyring and mount tables from storage, and wake all waiting requests.
+
+        Call this when the server is sealed.
+        """
         self._ended = True
         self.active_since = None
         self._done.set()

@@ -171,7 +171,7 @@ class UnsealedState:
             await asyncio.sleep(_PERIODIC_INTERVAL_S)
 
     async def _unmount(self) -> None:
-        """Complete interrupted unmounts after a delay."""
+        """Wait briefly, and then finish deleting the data of mounts whose disabling was interrupted."""
         await asyncio.sleep(_RETRY_DELAY_S)
         await self.mounts.finish()
 
@@ -262,7 +262,10 @@ class UnsealedState:
         )
 
     async def claim(self) -> None:
-        """Take ownership of database storage, which a new leader must do before it reads anything. Raises StorageError."""
+        """Make this server the only writer of a storage that is a database.
+
+        A new leader must do this before it reads anything. Raises StorageError.
+        """
         if not self._storage.steady:
             await self._storage.read_barrier()
 
@@ -297,9 +300,10 @@ class UnsealedState:
         self.barrier.close()
 
     def _trusted(self, stored: ClusterCa | None) -> ClusterCa | None:
-        """Return the stored CA or the one in memory, whichever the cluster trusts, or None.
+        """Return the cluster port's CA, either the `stored` one or the one in memory, whichever the cluster trusts, or
+        None.
 
-        After a forced restore, the stored CA belongs to another cluster.
+        After a forced snapshot restore, the stored CA may belong to another cluster.
         """
         trusted = self._cluster.ca_pem() if self._cluster is not None else ""
         known = (candidate for candidate in (stored, self.ca) if candidate is not None)

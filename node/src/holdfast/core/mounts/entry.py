@@ -76,7 +76,7 @@ class MountEntry:
 
     @property
     def key(self) -> str:
-        """Return the storage key of this entry."""
+        """Return the storage key under which this mount's settings are stored."""
         if self.table == "auth":
             return AUTH_PREFIX + self.uuid
         return (LOCAL_PREFIX if self.local and self.path == "cubbyhole/" else MOUNT_PREFIX) + self.uuid
@@ -153,7 +153,7 @@ class MountEntry:
             raise ApiError(500, "a mount table entry has an unknown format") from None
 
     def info(self) -> dict[str, Any]:
-        """Return the entry as sys/mounts and sys/auth show it."""
+        """Return this mount's settings as sys/mounts and sys/auth show them."""
         config = {"default_lease_ttl": 0, "force_no_cache": False, "max_lease_ttl": 0, **self.config}
         if lockout.LOCKOUT_CONFIG_FIELD in config:
             config[lockout.LOCKOUT_CONFIG_FIELD] = lockout.shown(config[lockout.LOCKOUT_CONFIG_FIELD] or {})

@@ -17,7 +17,10 @@ class InflightWrites:
         self._latest: dict[str, None] = {}
 
     def begin(self, owner: str) -> None:
-        """Register the start of a write. The caller must call `end` afterwards, even if the write fails."""
+        """Register the start of a write to the mount or cubbyhole `owner`.
+
+        Call `end` afterwards, even if the write fails.
+        """
         self._counts[owner] = self._counts.get(owner, 0) + 1
         self._latest.pop(owner, None)  # Move the owner to the most recent position.
         self._latest[owner] = None
@@ -25,7 +28,7 @@ class InflightWrites:
             del self._latest[next(iter(self._latest))]
 
     def end(self, owner: str) -> None:
-        """Register the end of a write."""
+        """Register the end of a write to the mount or cubbyhole `owner`."""
         if self._counts[owner] == 1:
             del self._counts[owner]
             self._ended.set()
@@ -33,11 +36,11 @@ class InflightWrites:
             self._counts[owner] -= 1
 
     async def over(self, owner: str) -> None:
-        """Wait until `owner` has no write in progress."""
+        """Wait until no write to the mount or cubbyhole `owner` is in progress."""
         while owner in self._counts:
             self._ended.clear()
             await self._ended.wait()
 
     def wrote(self, owner: str) -> bool:
-        """Return whether `owner` is writing now or has written recently."""
+        """Return whether the mount or cubbyhole `owner` is being written to, or was written to recently."""
         return owner in self._latest or owner in self._counts

@@ -106,7 +106,7 @@ class MountTable:
         self._keys: dict[str, str | None] = {}
 
     def adopt(self, mounts: Iterable[MountEntry], auth: Iterable[MountEntry]) -> None:
-        """Replace the table with the entries that `read_tables` returned."""
+        """Replace the in-memory secrets engines and auth methods with the stored entries that `read_tables` returned."""
         self.mounts, self.auth = self._build_table(mounts), self._build_table(auth)
         self._keys = {}
 
@@ -305,9 +305,11 @@ class MountTable:
         return {FORMAT_MARKER_KEY: version}
 
     async def _still_current(self, key: str, version: Version) -> bool:
-        """Return whether `key` still has the `version` that a mount change wrote, so that it may be applied in memory.
+        """Return whether a mount change that this server has just stored is still in storage, so that it may be applied
+        in memory.
 
-        This is False if a restore has replaced the state. There is no await between the last check and the return.
+        It is if `key` still has the written `version`, and is not if a snapshot restore has replaced the data. There is
+        no await between the last check and the return.
         """
         self.changes += 1
         while True:
@@ -317,10 +319,10 @@ class MountTable:
                 return stands
 
     async def _purge(self, mount_uuid: str, prefix: str = "") -> None:
-        """Delete the data of a disabled mount, and then its unmount marker. Stop if the marker changes or disappears.
+        """Delete the data of a disabled mount, and then the stored marker that says this deletion is pending.
 
-        Each batch is conditional on the marker, because a concurrent restore may bring the mount back. If `prefix` is
-        given, do nothing unless the mount was at that path.
+        Stop if the marker changes or disappears. Each batch is conditional on the marker, because a concurrent restore
+        may bring the mount back. If `prefix` is given, do nothing unless the mount was at that path.
         """
         mark = UNMOUNTED_PREFIX + mount_uuid
         item = await self._barrier.get(mark)
@@ -342,10 +344,10 @@ class MountTable:
 
     @frees_space
     async def finish(self) -> None:
-        """Convert the table to the current layout and complete interrupted unmounts. A new leader calls this.
+        """Convert the stored mount tables to one entry per mount, and finish deleting the data of disabled mounts.
 
-        Only data that `disable` has marked is deleted. Data that belongs to no known mount is kept, because it may come
-        from another version or from other software.
+        A new leader calls this. Only data that `disable` has marked is deleted. Data that belongs to no known mount is
+        kept, because it may come from another version or from other software.
         """
         async with self._lock:
             await self.convert()

@@ -270,9 +270,9 @@ class Pipeline:
             raise
 
     async def _audit_forwarding(self, request: Request) -> None:
-        """Close the audit entry of a request that is forwarded because this server lost leadership.
+        """Write a 503 response to the audit log for a request that is forwarded because this server lost leadership.
 
-        The new leader audits it again.
+        The new leader audits the request again.
         """
         with contextlib.suppress(ApiError):
             await self.audit.response(
@@ -397,9 +397,10 @@ class Pipeline:
             await asyncio.sleep(_POLL_INTERVAL_S)
 
     async def _admit(self, state: UnsealedState, request: Request, route: Route, *, current: bool) -> Client:
-        """Check the token's policies, and count a use of the token if the route requires permissions.
+        """Check that the token's policies allow the request, and return the caller. Raises ApiError 403 if they do not.
 
-        `current` is true if this server's applied state is known to be up to date.
+        If the route requires permissions, this counts as one use of the token. Unless `current` says that this server's
+        data is up to date, a denial is checked again after a read barrier.
         """
         client = request.client
         if client is None or client.entry.num_uses or not await state.tokens.still_valid(client):

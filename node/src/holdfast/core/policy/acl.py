@@ -228,7 +228,10 @@ class Acl:
         return permission is not None and ("create" in permission.capabilities) != ("update" in permission.capabilities)
 
     def shown(self, path: str) -> str:
-        """Return the template that filters the keys in a listing of `path`, or "" if all keys are shown."""
+        """Return the policy's `list_scan_response_keys_filter_path` for `path`, or "" if it has none.
+
+        That template decides which keys the token sees in a listing.
+        """
         permission = None if self.root else self.find(path, listing=True)
         return permission.shown if permission is not None else ""
 

@@ -38,7 +38,7 @@ def parse(text: str) -> tuple[dict[str, Any], list[tuple[str, dict[str, Any]]]]:
     paths = document.pop("path", [])
     for group in paths if isinstance(paths, list) else [paths]:
         if not isinstance(group, dict):
-            raise PolicySyntaxError('"path" must be a block with a path')
+            raise PolicySyntaxError('"path" must be a block with a path, as in path "secret/*" { … }')
         for path, bodies in group.items():
             for body in bodies if isinstance(bodies, list) else [bodies]:
                 if not isinstance(body, dict):
@@ -53,7 +53,7 @@ def _parse_json(text: str) -> dict[str, Any]:
     except ValueError as error:
         raise PolicySyntaxError(str(error)) from None
     except RecursionError:
-        raise PolicySyntaxError("the text is nested too deeply") from None
+        raise PolicySyntaxError("the policy is nested too deeply") from None
     if not isinstance(document, dict):
         raise PolicySyntaxError("a JSON policy must be an object")
     return document
@@ -80,7 +80,7 @@ def _parse_hcl(text: str) -> tuple[dict[str, Any], list[tuple[str, dict[str, Any
         elif len(keys) == 2 and isinstance(value, Object):
             blocks.append((keys[1], _to_dict(value)))
         else:
-            raise PolicySyntaxError(f'At {line}:1: "path" must be a block with a path')
+            raise PolicySyntaxError(f'At {line}:1: "path" must be a block with a path, as in path "secret/*" {{ … }}')
     return attributes, blocks
 
 

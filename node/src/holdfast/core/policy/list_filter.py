@@ -51,7 +51,9 @@ def parse(template: str) -> tuple[str | Field, ...]:
         text = template[position:begin].lstrip(trimmed)
         field = _OPEN.match(template, begin)
         if field is None:
-            raise ValueError("the only supported fields are {{ .path }} and {{ .key }}")
+            raise ValueError(
+                "in a template that filters listed keys, the only supported fields are {{ .path }} and {{ .key }}"
+            )
         parts.append(text.rstrip(_SPACE) if field[1] else text)
         steps, position = [], field.end()
         while function := _FUNCTION.match(template, position):
@@ -61,7 +63,10 @@ def parse(template: str) -> tuple[str | Field, ...]:
         if close is None:
             rest = template[position : position + 40].partition("}}")[0].strip()
             hint = r" (a string may have the escapes \" and \\ only)" if "\\" in rest else ""
-            raise ValueError(f"the only supported functions are replace, lowercase and uppercase; found: {rest}{hint}")
+            raise ValueError(
+                "in a template that filters listed keys, "
+                f"the only supported functions are replace, lowercase and uppercase; found: {rest}{hint}"
+            )
         parts.append(Field(field[2], tuple(steps)))
         position, trimmed = close.end(), _SPACE if close[1] else ""
     return (*parts, template[position:].lstrip(trimmed))
@@ -81,9 +86,10 @@ def _step(case: str | None, old: str, new: str) -> Step:
 
 
 def render_key_path(template: str, path: str, key: str) -> str:
-    """Return the path on which a token needs permission to see `key` in a listing of `path`, from a policy's template.
+    """Return the path that a token must be allowed to access for `key` to appear in its listing of `path`.
 
-    Return "" if the result would be too long. Raises ValueError for an invalid template.
+    The path is `template`, a policy's `list_scan_response_keys_filter_path`, with `path` and `key` filled in. Return ""
+    if the result would be too long. Raises ValueError for an invalid template.
     """
     found = []
     try:
@@ -101,13 +107,15 @@ def render_key_path(template: str, path: str, key: str) -> str:
 
 
 def check_filter(template: str) -> None:
-    """Raise ValueError if `template` is invalid or renders the same path for different keys."""
+    """Raise ValueError if a policy's `list_scan_response_keys_filter_path` template is invalid or ignores the listed
+    key.
+    """
     if render_key_path(template, "a/", "one") == render_key_path(template, "a/", "two"):
-        raise ValueError("the template has no {{ .key }}")
+        raise ValueError("the template has no {{ .key }}, so it cannot filter the keys of a list response")
 
 
 def fits_page(data: MutableMapping[str, Any], longest: int, *, required: bool) -> bool:
-    """Return whether a list request respects `pagination_limit`.
+    """Return whether a list request asks for at most `longest` keys, a policy's `pagination_limit`.
 
     If the `limit` in `data` is missing, zero or "max", set it to `longest`. With `required`, a missing limit is
     rejected.

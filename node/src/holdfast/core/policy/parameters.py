@@ -72,7 +72,7 @@ def _rule_for(rules: Rules, name: str, declared: Mapping[str, Parameter]) -> lis
 
 
 def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, denies: bool) -> bool:
-    """Return whether `value` matches a rule's `values`.
+    """Return whether a request parameter's `value` is among the `values` that a policy allows or denies for it.
 
     A list matches a deny rule if any item matches. It matches an allow rule only if all items match.
     """
@@ -103,7 +103,10 @@ def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, deni
 
 
 def _matches_items(items: list[Any], named: list[list[Any]], denies: bool) -> bool:
-    """Return whether the items of a list match a rule. A rule entry with several items matches only that combination."""
+    """Return whether the items of a list parameter match the values that a policy allows or denies for it (`named`).
+
+    A policy value with several items matches only if the list has all of them.
+    """
     _check_size(items, sum(not _is_literal(one) for combination in named for one in combination))
     texts = {item for item in items if isinstance(item, str)}
 
@@ -170,16 +173,18 @@ def _check_size(items: list[Any], count: int) -> None:
     size = sum(len(item) for item in items if isinstance(item, str))
     if len(items) == 1 and size * count > _MAX_COMPARISON_COST:
         raise ApiError(
-            400, f"a string of {size} characters is too long for a policy that compares it with {count} values"
+            400,
+            f"a request parameter of {size} characters is too long for a policy that compares it with {count} values",
         )
     if (size + _COST_PER_ITEM * (len(items) - 1)) * count > _MAX_COMPARISON_COST:
         raise ApiError(
-            400, f"a list of {len(items)} items is too long for a policy that compares it with {count} values"
+            400,
+            f"a request parameter with {len(items)} items is too long for a policy that compares it with {count} values",
         )
 
 
 def _value_matches(value: Any, named: Any, wide: bool) -> bool:
-    """Return whether `value` matches the rule value `named`.
+    """Return whether a request parameter's `value` matches `named`, one value that a policy allows or denies for it.
 
     As in OpenBao, "*" is a wildcard only at the start or end of a longer string. With `wide`, it is a wildcard
     anywhere.

@@ -34,7 +34,10 @@ class SealConfigCache:
         self._unreadable = b""  # The last unreadable value that was logged.
 
     async def load(self) -> None:
-        """Read the configuration from storage. Raises StorageError, and the cache is then unchanged."""
+        """Read the seal configuration from storage into this cache.
+
+        Raises StorageError, and the cache is then unchanged.
+        """
         while True:
             states = self._states
             item = await self._storage.get(SEAL_CONFIG_KEY)
@@ -92,7 +95,7 @@ class SealConfigCache:
         self._task = asyncio.get_running_loop().create_task(follow())
 
     def stop(self) -> None:
-        """Stop the background polling."""
+        """Stop reloading the seal configuration from storage in the background."""
         if self._task is not None:
             self._task.cancel()
             self._task = None

@@ -30,7 +30,10 @@ class ConfiguredSeals:
         return (SHAMIR, *auto) if self.wanted is None else tuple(auto)
 
     def changes_from(self, kind: str) -> bool:
-        """Return whether this configuration asks for a seal migration away from `kind` and can open both seals."""
+        """Return whether this server is configured to migrate from the seal type `kind` to another one.
+
+        Unless `kind` is Shamir, the configuration must still have a block for it.
+        """
         return kind != self.kind and (kind == SHAMIR or kind in self._configured)
 
     async def usable(self, kind: str) -> Seal:

@@ -144,7 +144,8 @@ class SealMigration:
         lacking = sorted(server.node_id for server in self._cluster.servers() if server.node_id not in able)
         if lacking:
             raise _NotReady(
-                f"{', '.join(lacking)} cannot open {self._mark()} yet: give each of these servers the same seal block as the leader "
+                f"{', '.join(lacking)} cannot open {self._mark()} yet, so the change to that seal key has to wait: "
+                "give each of these servers the same seal block as the leader "
                 "and restart it, or remove it from the cluster"
             )
 

@@ -65,7 +65,9 @@ class RekeyConfig:
     verify: bool = False
 
     def check(self) -> None:
-        """Raise ApiError 400 if the settings are invalid."""
+        """Raise ApiError 400 if the rekey's number of shares, threshold, PGP keys and backup option are invalid or
+        inconsistent.
+        """
         problem = ""
         if self.shares < 1:
             problem = "shares must be at least one"
@@ -289,7 +291,9 @@ class Rekey:
             return True
 
     async def verify_again(self) -> None:
-        """Restart verification with a new nonce, discarding the new shares submitted so far."""
+        """Restart the verification of a rekey's new key shares with a new nonce, discarding the shares submitted so
+        far.
+        """
         async with self._one_at_a_time:
             if self.attempt is not None:
                 self.attempt.new_shares.reset()
@@ -325,7 +329,10 @@ class Rekey:
         return found["Nonce"], found["Keys"]
 
     async def remove_backup(self) -> None:
-        """Delete the backup that `backup` returns, and the stored response of the last rekey. Raises StorageError."""
+        """Delete the backup of a rekey's PGP-encrypted key shares, and the stored response of the last rekey.
+
+        If new shares await verification, only their backup is dropped. Raises StorageError.
+        """
         if self.attempt is not None and self.attempt.key is not None and self.attempt.backup:
             self.attempt.backup = b""
         else:
@@ -342,9 +349,9 @@ class Rekey:
         return self.attempt
 
     async def _make(self, attempt: Attempt, last: Key | None, gone: Callable[[], bool]) -> RekeyResult:
-        """Generate the new shares, and store the new key unless verification is required.
+        """Generate a rekey's new key and its shares, and put them into effect unless they must be verified first.
 
-        `last` is the share that met the threshold.
+        `last` is the current key share whose submission met the threshold.
         """
         wanted = attempt.wanted
         if not (attempt.unseal or self._recovery):

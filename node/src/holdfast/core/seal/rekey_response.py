@@ -51,7 +51,10 @@ async def read(storage: Storage, share: Key, nonce: str) -> dict[str, Any] | Non
 
 
 async def remove_expired(storage: Storage) -> None:
-    """Delete the response once it has expired. Raises StorageError."""
+    """Delete the stored response of the last rekey, which holds its new key shares, if it has expired.
+
+    Raises StorageError.
+    """
     item = await storage.get(RESPONSE_KEY)
     if item is not None and _expired(item.value):
         with contextlib.suppress(PreconditionFailed):  # Another rekey has replaced it.

@@ -61,9 +61,9 @@ class KeyRotation:
         self._went_back = True
 
     def check(self, what: str) -> None:
-        """Raise ApiError 400 if an upgrade is unfinished, because some servers could not pick up a new key.
+        """Raise ApiError 400 if a key rotation or rekey must wait until the cluster's upgrade is finished.
 
-        `what` names the action.
+        Servers of an earlier version could not pick up the new key. `what` names the action in the message.
         """
         require_format(self._cluster, KEY_ROTATION_FORMAT, what)
 
@@ -92,7 +92,7 @@ class KeyRotation:
                     await self._wake.wait()
 
     async def _catch_up(self) -> None:
-        """Load the stored keyring, in case a write of it was interrupted here but committed later."""
+        """Reload the keyring from storage, in case an interrupted write of it by this server was committed after all."""
         async with self._one_at_a_time:
             with contextlib.suppress(BarrierError):  # The state was replaced, and the loader deals with that.
                 await self._barrier.follow()
@@ -116,8 +116,9 @@ class KeyRotation:
     async def _restored(self, stored: int) -> bool:
         """Return whether the keyring comes from a restored snapshot or a restored copy of the storage.
 
-        A restore gives all values the same version. The only other operation that writes the keyring and the salt
-        together is init, and it stores a lower use count than a leader does.
+        A restore gives all values the same storage version, so the keyring's is compared with the token salt's. The
+        only other operation that writes the keyring and the salt together is init, and it stores a lower use count than
+        a leader does.
         """
         if self._cluster is None or not self._storage.steady:
             return self._went_back

@@ -154,7 +154,7 @@ async def open_keyring(storage: Backend, used: Seal) -> Keyring:
     except StorageError as error:
         raise translate(error) from None
     if stored is None or keyring is None:
-        raise ApiError(503, "the cluster's data has not arrived here yet; try again")
+        raise ApiError(503, "the cluster's data has not been replicated to this server yet; try again")
     try:
         root_key = await open_root_key(used, stored.value)
     except SealUnavailable:

@@ -26,7 +26,9 @@ def conninfo(url: str) -> str:
         raise StorageError(_UNREADABLE) from None
 
     def said(*names: str) -> list[str]:
-        """Return the first of these options that is set in the URL or as a PG* variable, split at commas."""
+        """Return the value of the first of these PostgreSQL options that the URL or a PG* variable sets, split at
+        commas.
+        """
         for name in names:
             value = str(given.get(name) or os.environ.get("PG" + name.upper()) or "")
             if value:
@@ -38,7 +40,10 @@ def conninfo(url: str) -> str:
         raise StorageError(_UNREADABLE)
     mode = str(given.get("sslmode") or os.environ.get("PGSSLMODE") or "")
     if not mode and said("service"):
-        raise StorageError("name an sslmode in the connection_url beside the service, or in PGSSLMODE")
+        raise StorageError(
+            "a PostgreSQL connection that uses service= or PGSERVICE must name an sslmode, "
+            "in the connection_url or in PGSSLMODE"
+        )
     options: dict[str, Any] = {
         "connect_timeout": CONNECT_TIMEOUT_S,
         "application_name": "holdfast",

@@ -77,7 +77,7 @@ class Election:
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def stop(self) -> None:
-        """Stop polling, release the lock and close the connection."""
+        """Leave the leader election: stop polling the leader lock in PostgreSQL, release it, and close the connection."""
         task, self._task = self._task, None
         if task is not None:
             task.cancel()
@@ -114,11 +114,14 @@ class Election:
         self._wake.set()
 
     async def transfer_leadership(self, to: str | None = None, timeout: float = 10.0) -> None:
-        """Release the lock, so that the next server to poll it takes over. `to` is ignored."""
+        """Release the leader lock in PostgreSQL, so that the next server to poll it becomes leader. `to` is ignored."""
         await self._release_for(_TRANSFER_HOLD_OFF_S)
 
     def can_elect(self) -> bool:
-        """Return True, because any running server can take the lock."""
+        """Return True, because any running server can become leader by taking the lock in PostgreSQL.
+
+        No quorum is needed.
+        """
         return True
 
     async def step_down(self) -> None:
@@ -137,7 +140,9 @@ class Election:
 
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
         """Raise ForwardingUnsupported, because these servers have no connection to each other."""
-        raise ForwardingUnsupported("servers with ha_enabled cannot forward requests to each other")
+        raise ForwardingUnsupported(
+            "servers with PostgreSQL storage and ha_enabled cannot forward requests to each other"
+        )
 
     def on_forward(self, handler: ForwardHandler) -> None:
         """Do nothing, because requests are never forwarded."""
@@ -159,7 +164,7 @@ class Election:
                     await self._wake.wait()
 
     async def _poll(self) -> None:
-        """Check the lock and take, renew or release it. Errors are logged."""
+        """Check the leader lock in PostgreSQL, and take, renew or release it. Errors are logged."""
         async with self._poll_lock:
             why = ""
             try:
@@ -174,7 +179,10 @@ class Election:
             self._told = why
 
     async def _update_lock(self) -> str:
-        """Check and update the lock once. Return the reason why no server can lead, or "" if all is well."""
+        """Read the leader lock in PostgreSQL, and take, renew or release it.
+
+        Return why this server cannot use it, or "".
+        """
         holder, api_addr, valid, group, term = (await self._ask(self._sql.look))[0]
         self._seen = time.monotonic()
         if group not in (None, "", GROUP):
@@ -230,7 +238,10 @@ class Election:
         return asked.result()
 
     async def _give_up(self, asked: asyncio.Future[list[tuple[Any, ...]]]) -> None:
-        """Close the connection, then cancel the statement. Otherwise psycopg would wait for the database to confirm."""
+        """Abandon an SQL statement that has timed out, by closing the database connection and then cancelling its task.
+
+        In the other order, psycopg would wait for the database to confirm the cancellation.
+        """
         if self._connection is not None:
             self._connection.pgconn.finish()
             self._connection = None

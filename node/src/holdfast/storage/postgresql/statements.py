@@ -36,7 +36,7 @@ def named(table: str) -> tuple[str, str]:
     """
     schema, dot, name = table.rpartition(".")
     if not name or (dot and not schema):
-        raise ValueError(f'"{table}" is not the name of a table')
+        raise ValueError(f'"{table}" is not the name of a table; write it as table or schema.table')
     if "\0" in table or "%" in table:
         raise ValueError(f'"{table}" contains a character that is not allowed in a table name')
     if max(len((name + LONGEST_SUFFIX).encode()), len(schema.encode())) > NAME:

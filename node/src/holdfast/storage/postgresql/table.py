@@ -125,7 +125,7 @@ class PostgresTable:
 
     @property
     def epoch(self) -> int:
-        """Return a number that changes whenever this process gains or loses ownership. See `Table.epoch`."""
+        """Return a number that changes whenever this process becomes, or stops being, the table's only writer."""
         return self._epoch
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
@@ -135,7 +135,7 @@ class PostgresTable:
     # -- connections
 
     async def open(self) -> None:
-        """Connect and create whatever is missing. See `Table.open`."""
+        """Connect to PostgreSQL, and create the tables if they are missing. See `Table.open`."""
         settings = self._settings
         for attempt in range(max(1, settings.max_connect_retries)):
             if attempt:
@@ -165,7 +165,7 @@ class PostgresTable:
         await self._pool.open()
 
     async def close(self) -> None:
-        """Close the table. See `Table.close`."""
+        """Close the pool of connections to PostgreSQL."""
         pool, self._pool = self._pool, None
         if pool is not None:
             await pool.close()
@@ -311,7 +311,10 @@ class PostgresTable:
         return f"{self._process}.{self._names:0{COUNTER_DIGITS}}"
 
     def _next_name(self) -> str:
-        """Return a new name under which this process claims the fence. No running SQL statement uses it."""
+        """Return a new name for this process to put in the fence, the database row that names the table's only writer.
+
+        No SQL statement that is still running uses this name.
+        """
         self._names += 1
         return self._name()
 
@@ -324,9 +327,12 @@ class PostgresTable:
         log.info("this server has claimed the database", extra={"fields": {"term": term, "holder": self._me}})
 
     async def _claim_term(self, leads: tuple[str, int] | None) -> None:
-        """Claim the fence for the term in which this server leads its cluster. Raises NotLeader."""
+        """Register this leader and its term in the fence, the database row that names the table's only writer.
+
+        Raises NotLeader.
+        """
         if leads is None:
-            raise NotLeader("this server does not lead")
+            raise NotLeader("this server is not the leader")
         name = self._next_name()
         rows = await self._ask(self._sql.claim_term, (*leads, name))
         if not rows:
@@ -365,7 +371,7 @@ class PostgresTable:
     def _ended(self) -> StorageError:
         """Return the error for a call during which this process lost, or had to renew, its claim to write to the table."""
         if self._leads is not None:
-            return NotLeader("this server does not lead")
+            return NotLeader("this server is not the leader")
         return TakenOver(self._replaced) if self._replaced else Unavailable(STORAGE_REVERTED)
 
     def _lose(self, rows: Rows) -> StorageError:
@@ -402,7 +408,7 @@ class PostgresTable:
         return [key for (key,) in await self._ask(self._sql.keys, values)]
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """Return the prefixes that contain at least one key. See `Table.occupied`."""
+        """Return those of `prefixes` under which at least one key is stored. See `Table.occupied`."""
         lows = ["/" + _text(prefix) for prefix in prefixes]
         return {low[1:] for (low,) in await self._ask(self._sql.occupied, (lows, [end_of(low) for low in lows]))}
 
@@ -482,9 +488,10 @@ class PostgresTable:
             self._me = name
 
     async def _claim_again(self) -> StorageError | None:
-        """Claim the fence under a new name, so that this process's statements in flight can no longer write.
+        """Register this process as the table's writer under a new name, so that its SQL statements in flight can no
+        longer write.
 
-        Return None on success, or the error if the fence was lost.
+        Return None on success, or the error to raise if the database no longer names this process as the writer.
         """
         name, known, epoch = self._next_name(), self._me, self._epoch
         values = {"name": name, "known": known, "term": self._term, "process": self._process + "."}

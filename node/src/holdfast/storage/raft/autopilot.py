@@ -40,7 +40,9 @@ class Autopilot:
         self._silent: dict[str, float] = {}  # server -> seconds without a response, excluding suspensions
 
     def led_since(self, now: float) -> None:
-        """Reset the timers, because this server has just become the leader."""
+        """Reset autopilot's record of how long each server has been silent, because this server has just become the
+        leader.
+        """
         self._since = self._began = self._ended = now
         self._silent = {}
 
@@ -69,7 +71,8 @@ class Autopilot:
         return watch.health()
 
     def _listen(self, servers: Mapping[str, pure.Health]) -> Mapping[str, pure.Health]:
-        """Return `servers` with contact ages that exclude the time for which this server was suspended.
+        """Return the health of `servers`, with the time since their last response reduced by any time this process was
+        paused.
 
         It could not have received responses then, so that time does not count against the others.
         """
@@ -109,7 +112,11 @@ class Autopilot:
             await replica.remove(step.node_id)
 
     async def _note_format(self, replica: Replica) -> bool:
-        """Commit the new data format of one member that now runs another version. Return whether there was one."""
+        """Update the highest data format that one member can read in the cluster configuration, after its version has
+        changed.
+
+        Return whether any member needed that.
+        """
         watch = replica.watch
         for member in watch.configuration.members:
             said = watch.hello_of(member.node_id)
@@ -153,7 +160,10 @@ class Autopilot:
         return False
 
     def _note_links(self, watch: PeerHealth) -> None:
-        """Log the pairs of voters that lost their connection. The transport logs the leader's own connections."""
+        """Log each pair of voters that have newly lost their connection to each other.
+
+        The transport logs those of the leader.
+        """
         apart = (
             frozenset(self._pairs_apart(watch))
             if clock.now() - self._since > _ALIVE_TIMEOUT_S

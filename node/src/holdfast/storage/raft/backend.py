@@ -96,7 +96,9 @@ class RaftStorage:
         return self._life.replica.figures() if self._life.replica is not None else {}
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Do nothing, because Raft always reports a replacement with the STATE_REPLACED event."""
+        """Ignore `listener`, because Raft reports a replacement of the stored data with the STATE_REPLACED event
+        instead.
+        """
 
     async def get(self, key: str) -> Item | None:
         """Return the item at `key`, or None. This never suspends."""
@@ -164,10 +166,13 @@ class RaftStorage:
             size += _key_size(key)
         if size > self.settings.max_transaction_size:
             raise EntryTooLarge(
-                f"the batch is too large; got {size} bytes, max: {self.settings.max_transaction_size} bytes"
+                f"the storage transaction is too large; got {size} bytes, max: {self.settings.max_transaction_size} bytes"
             )
         if running.lacking:
-            raise Unavailable(f"the Raft journal waits: {running.lacking}; try again when that resource is available")
+            raise Unavailable(
+                f"the Raft journal waits: {running.lacking}; "
+                "no write can be logged to disk now, so try again when that resource is available"
+            )
         if not running.has_space(size) and not (is_freeing_space() and running.has_space.last(size)):
             raise NoSpace(f"{running.has_space.full} nearly full: writes are refused until there is room")
         expected: list[tuple[str, object]] = []
@@ -195,7 +200,9 @@ class RaftStorage:
 
 
 async def _wait_for_state(running: Replica) -> None:
-    """Wait briefly for a replacement of the state to finish, or raise Unavailable so that the client retries."""
+    """Wait briefly for a snapshot to finish loading into the key-value state, or raise Unavailable so that the client
+    retries.
+    """
     try:
         await running.whole()
     except ReplacingError as error:

@@ -55,7 +55,7 @@ class _Body:
             raise _lost(self._leader, error) from None
 
     async def aclose(self) -> None:
-        """Discard the rest of the response."""
+        """Discard the rest of the leader's response to a forwarded request."""
         await self._answer.aclose()
 
 
@@ -223,7 +223,7 @@ class Forwarding:
 
     async def _handle_small(self, head: bytes, piece: bytes, time_left: float) -> list[bytes]:
         if self.handler is None:
-            raise NotLeader("this server does not accept requests yet")
+            raise NotLeader("this server does not accept forwarded requests yet")
         answer, limit = bytearray(), asyncio.timeout(time_left)  # the standby stops waiting after this
         try:
             async with limit:
@@ -237,14 +237,14 @@ class Forwarding:
                 raise OutcomeUnknown("the request timed out") from None
             fields = {"error": type(error).__name__, "reason": str(error)}
             log.error("a request from another server failed", extra={"fields": fields})
-            raise OutcomeUnknown("the server failed to handle the request") from None
+            raise OutcomeUnknown("the leader failed to handle the forwarded request; its log says why") from None
         if len(answer) > _MAX_SMALL_RESPONSE_BYTES:
             raise OutcomeUnknown(f"the request was carried out, but its response is too large ({len(answer)} bytes)")
         return [answer_head, bytes(answer)]
 
     async def _handle(self, head: bytes, body: Body) -> tuple[bytes, Body]:
         if self.handler is None:
-            raise NotLeaderError("this server does not accept requests yet")
+            raise NotLeaderError("this server does not accept forwarded requests yet")
         try:
             return await self.handler(head, body)
         except NotLeader as error:

@@ -36,7 +36,7 @@ class Leadership:
 
     @property
     def term(self) -> int:
-        """Return the current term, or 0 if this server is not in a cluster."""
+        """Return the current Raft election term, or 0 if this server is not in a cluster."""
         return self._life.replica.term if self._life.replica is not None else 0
 
     def leader(self) -> Leader | None:

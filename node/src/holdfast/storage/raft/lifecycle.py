@@ -37,7 +37,7 @@ async def _nothing(_: Replica) -> None:
 
 
 async def _refuse(_peer: str, _body: bytes) -> bytes:
-    raise NotLeader("this server does not accept requests")
+    raise NotLeader("this server does not accept requests from other servers")
 
 
 class ReplicaListener(Protocol):
@@ -53,7 +53,7 @@ class ReplicaListener(Protocol):
         """Handle a possible change of leadership or membership."""
 
     def tick(self) -> None:
-        """Do periodic work. This is called a few times per second."""
+        """Do this component's periodic work. This is called a few times per second while Raft runs."""
 
 
 class RaftLifecycle:
@@ -77,7 +77,7 @@ class RaftLifecycle:
         self._configuration_index = -1
 
     def need(self) -> Replica:
-        """Return the replica. Raises NotLeader if this server is not in a cluster."""
+        """Return this server's running Raft instance. Raises NotLeader if this server is not in a cluster."""
         if self.replica is None:
             raise NotLeader("this server is not a member of a cluster yet")
         return self.replica

@@ -95,7 +95,7 @@ class Membership:
 
     @property
     def applied_index(self) -> int:
-        """Return the highest applied index."""
+        """Return the index of the last Raft log entry that this server has applied, or 0 if it is not in a cluster."""
         return self._life.replica.applied_index if self._life.replica is not None else 0
 
     # -- forming and joining
@@ -138,7 +138,9 @@ class Membership:
         if old is not None and old.role is t.Role.NON_VOTER:
             role = t.Role.NON_VOTER  # a wiped non-voter comes back as one until it is promoted
         if node_id == self.node_id:
-            raise MembershipRefused(f"server {node_id} is the leader of this cluster: choose another node_id")
+            raise MembershipRefused(
+                f"server {node_id} is the leader of this cluster: choose another node_id for the joining server"
+            )
         key = key_fingerprint(public_key) if public_key else ""
         await translated(running.add(t.Member(node_id, address, role, max(t.BASE, reads), key)))
 

@@ -64,7 +64,7 @@ class RaftSnapshots:
         return self._life.settings.path / "spool"
 
     def spare(self) -> int:
-        """Return how many bytes may still be written to the spool directory. See `Snapshots.spare`."""
+        """Return how many more bytes of an uploaded snapshot the disk has space for. See `Snapshots.spare`."""
         disk = os.statvfs(self._life.settings.path)
         return spare(disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize)
 
@@ -88,7 +88,10 @@ class RaftSnapshots:
 
 
 def _adopt(path: Path, folder: Path, sha256: str) -> str:
-    """Durably move `path` into `folder` on the same file system, and return its new name. Raises StorageError."""
+    """Durably move the uploaded snapshot data at `path` into the Raft directory `folder`, and return its new file name.
+
+    Both must be on the same file system. Raises StorageError.
+    """
     name = f"restore-{sha256[:16]}-{secrets.token_hex(4)}.state"
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)

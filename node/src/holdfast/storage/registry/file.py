@@ -55,7 +55,8 @@ class FileConfig:
         """
         if path.resolve().is_relative_to(self.path.resolve()):
             raise ValueError(
-                f"{path} is in the directory of the storage, which all servers share: Raft needs one of its own"
+                f"{path} is in the directory of the storage, which all servers share: "
+                "ha_storage needs a separate directory for each server"
             )
         return self
 

@@ -394,7 +394,9 @@ def test_a_segment_of_another_server_is_refused() -> None:
     new = writer.segment_name(sequence + 1)
     disk.create(new, SEGMENT)
     disk.write(new, 0, writer.record(sequence + 1, writer.HEAD, head.pack(sequence + 1)))
-    with pytest.raises(WalError, match=f"{new}: offset 0: it belongs to another server or cluster"):
+    with pytest.raises(
+        WalError, match=f"{new}: offset 0: this write-ahead log segment belongs to another server or cluster"
+    ):
         replay.recover(disk, SEGMENT)
 
 

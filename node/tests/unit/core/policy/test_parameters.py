@@ -118,7 +118,7 @@ def test_a_rule_also_applies_to_the_alias_of_a_parameter(allowed: Any, denied: A
 def test_only_patterns_limit_the_length_of_a_list() -> None:
     names = [f"p{number}" for number in range(1000)]
     assert permits({"token_policies": names}, {}, {"token_policies": names}, DECLARED)
-    with pytest.raises(ApiError, match="a list of 1000 items is too long"):
+    with pytest.raises(ApiError, match="a request parameter with 1000 items is too long"):
         permits({"token_policies": [name + "*" for name in names]}, {}, {"token_policies": names}, DECLARED)
 
 

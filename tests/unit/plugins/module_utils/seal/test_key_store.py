@@ -136,7 +136,7 @@ def test_a_file_that_appeared_meanwhile_is_kept(tmp_path: pathlib.Path) -> None:
     custody = FileKeyStore(str(path))
     custody.prepare()
     path.write_text("another's")
-    with pytest.raises(KeyStoreError, match="a file of that name exists already") as caught:
+    with pytest.raises(KeyStoreError, match="the key file exists already") as caught:
         custody.keep(ANSWER)
     assert named_in(caught).read_bytes() == ANSWER
     assert path.read_text() == "another's"

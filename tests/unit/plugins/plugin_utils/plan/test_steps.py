@@ -90,7 +90,7 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
         ({"joining": ["n2"]}, {}, "n2: not members yet. Nothing was restarted; use the playbook build first"),
         ({"joining": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS}, "let them join first"),
         ({"unsealing": ["n2"]}, {}, ""),
-        ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS}, "start bao there, and unseal it, first"),
+        ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS}, "start bao there and unseal the server first"),
         ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS, "holdfast_leave_sealed": "yes"}, ""),
         ({"failing_seal": ["n2"]}, {}, "n2: the seal does not work, so a restart would leave the server sealed"),
         ({"failing_seal": ["n2"]}, {"holdfast_force": "yes"}, ""),
@@ -171,7 +171,7 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(tmp_path: pathlib.Path,
 
 def test_keys_that_a_server_still_needs_are_kept() -> None:
     needing = Servers(raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]})
-    with pytest.raises(RaftError, match="https://n3:8200: initialised, and still there"):
+    with pytest.raises(RaftError, match="https://n3:8200: an initialised server still responds there"):
         clean.controller_files(plan("clean"), needing, {"needing": URLS, "keeps": False, "owners": []})
 
 

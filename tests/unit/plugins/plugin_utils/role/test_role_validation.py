@@ -121,7 +121,7 @@ URL = "postgres://u:planted@db.example/name"
     [
         (("postgresql", "", {}), "holdfast_postgresql_url is missing"),
         (("postgresql", "planted", {}), "holdfast_postgresql_url: it cannot be read"),
-        (("postgresql", URL + "\n", {}), "holdfast_postgresql_url: it must be one line of text"),
+        (("postgresql", URL + "\n", {}), "holdfast_postgresql_url: the connection URL must be one line of text"),
         (("postgresql", URL, {}, [[], "provider=dns host=a"]), "a server finds its cluster through the database"),
     ],
 )
