@@ -212,7 +212,7 @@ def info(module: AnsibleModule) -> dict[str, object]:
     settings = _module.settings_of(module, needs_token=False)
     place = module.params["token_file"] or (module.params["token_command"] or [""])[0]
     hint = (
-        f"; {'it was asked with the' if settings.token else 'there is no'} token in {place}" if place else _module.from_environment(module)
+        f"; {'the request used the' if settings.token else 'there is no'} token in {place}" if place else _module.from_environment(module)
     )
     options = {name: module.params[name] for name in ("probe", "read_metrics")}
     return {

@@ -94,7 +94,7 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Fault | Non
         return Fault(server.name, cause, *remedies.renew_certificate(evidence, server))
     if "mismatch" in error.lower():
         names = ", ".join(server.probe.certificate_names) or "another name"
-        remedy = f"Set holdfast_node_api_addr of {server.name} to an address with one of those names"
+        remedy = f"Set holdfast_node_api_addr of {server.name} to an address with such a name, or put the name into BAO_TLS_SERVER_NAME"
         return Fault(server.name, f"the certificate of {server.label} is for {names} ({error})", remedy)
     return Fault(server.name, error, "Set holdfast_ca_cert to the CA that issued this server's certificate, or replace the certificate")
 
