@@ -192,7 +192,7 @@ class Evidence:
                 expected=expected,
                 node=node,
                 probe=self.observed.probes.get(node.url, Probe()),
-                member=view.meant(expected.node_id, expected.url, expected.cluster_addr) if view else None,
+                member=view.meant(expected.report.node_id or expected.node_id, expected.url, expected.cluster_addr) if view else None,
                 service=expected.service or assumed,
                 unit=expected.service or word,
             )

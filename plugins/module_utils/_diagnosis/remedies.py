@@ -24,10 +24,12 @@ def show_log(server: ServerFacts) -> str:
 
 
 def unseal(evidence: Evidence) -> list[Command]:
-    """Return the commands that unseal the servers."""
+    """Return the commands that unseal the servers. They leave out lost and empty servers, for which the playbook would fail."""
+    hosts = [server.name for server in evidence.servers if not server.empty and server.probe.port != "silent"]
+    name = f"unseal --limit {shlex.quote(','.join(hosts))}" if evidence.has_inventory and len(hosts) < len(evidence.servers) else "unseal"
     if evidence.controller.key_holders:
-        return [playbook("unseal", "each key holder, with their own key", partial="true", shares_file="FILE")]
-    return [playbook("unseal")]
+        return [playbook(name, "each key holder, with their own key", partial="true", shares_file="FILE")]
+    return [playbook(name)]
 
 
 def start(evidence: Evidence, server: ServerFacts, verb: str = "start") -> list[Command]:
@@ -64,7 +66,9 @@ def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
 def rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
     """Return the commands that remove a server from the cluster, move its data aside, and let it join again."""
     commands = []
-    if server.member:
+    if server.member and server.service:  # Once it is down, the playbook shrink may not recognise an unmanaged server's host.
+        commands.append(module("raft_peer", node_ids=[server.member.node_id], state="absent"))
+    elif server.member:
         commands.append(playbook("shrink", remove=server.name, wipe="false"))
     if not server.empty:
         commands += [systemctl(server, "stop"), _move_data_aside(evidence, server)]

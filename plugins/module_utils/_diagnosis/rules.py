@@ -53,6 +53,7 @@ RULES = (
     Rule("other_cluster", "problem", _each(membership.other_cluster), _NO_DATA),
     Rule("removed", "problem", _each(membership.removed), (*_NO_DATA, "other_cluster")),
     Rule("empty_member", "problem", _each(membership.empty_member)),
+    Rule("dead_member", "problem", membership.dead_member),
     Rule(
         "not_joined",
         "problem",
@@ -75,7 +76,6 @@ RULES = (
     Rule("old_address", "problem", _each(membership.old_address), (*_FAILING, "locked_out")),
     Rule("no_log", "problem", _each(membership.no_log), (*_FAILING, "locked_out", "old_address")),
     Rule("unhealthy", "problem", _each(membership.unhealthy), (*_FAILING, "locked_out", "old_address", "no_log")),
-    Rule("dead_member", "problem", membership.dead_member),
     Rule("health_unknown", "problem", membership.health_unknown),
     Rule("needed_vote", "problem", _each(membership.needed_vote), OUT_OF_SERVICE),
     Rule("seal_failing", "problem", _each(risks.seal_failing)),

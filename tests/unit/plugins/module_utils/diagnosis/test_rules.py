@@ -102,7 +102,7 @@ CASES = {
     "a first server that waits for its key holders": (
         {"n1": SEALED, "n2": EMPTY, "n3": EMPTY, "observed": NO_LEADER},
         ["not_joined n2", "not_joined n3", "sealed n1"],
-        ["unseal"],
+        ["unseal --limit n1"],
     ),
     "an election after the leader has stopped": ({"n1": STOPPED, "observed": NO_LEADER}, ["stopped n1", "no_leader "], ["build"]),
     "all hosts lost": ({"n1": LOST, "n2": LOST, "n3": LOST, "observed": NO_LEADER}, ["quorum_lost "], []),
@@ -117,7 +117,7 @@ CASES = {
     "stopped and empty": (
         {**VAULT, "n3": WIPED},
         ["empty_member n3"],
-        [LEAVE, "systemctl start vault", "ansible localhost -m holdfast.raft.raft_join"],
+        ["ansible localhost -m holdfast.raft.raft_peer", "systemctl start vault", "ansible localhost -m holdfast.raft.raft_join"],
     ),
     "removed and sealed": ({"n3": {"node": {**SEALED["node"], "removed": True}, "member": None}}, ["removed n3"], REJOIN[1:]),
     "removed without noticing": ({"product": "OpenBao", "n3": {"member": None}}, ["removed n3"], ["systemctl stop openbao", MOVE, "build"]),
@@ -125,6 +125,16 @@ CASES = {
         {**VAULT, "n3": {"member": {"node_id": "x", "address": "x:8201", "api_address": "https://x:8200"}}},
         ["unknown_member "],
         [],
+    ),
+    "an empty member that only its host can identify": (
+        {**VAULT, "n3": {**EMPTY, "member": {**DEAD, "node_id": "x", "address": "x:1"}, "report": {"node_id": "x"}}},
+        ["empty_member n3"],
+        ["ansible localhost -m holdfast.raft.raft_peer", "ansible localhost -m holdfast.raft.raft_join"],
+    ),
+    "an empty member that nobody can identify": (
+        {**VAULT, "n3": {**EMPTY, "member": {**DEAD, "node_id": "x", "address": "x:1"}}},
+        ["dead_member x", "not_joined n3"],
+        ["ansible localhost -m holdfast.raft.raft_peer", "ansible localhost -m holdfast.raft.raft_join"],
     ),
     "a new host": ({"hosts": list(URL), "n4": STOPPED}, ["not_joined n4"], ["build"]),
     "a removed host that is still listed": ({"hosts": list(URL), "n4": LOST}, ["not_joined n4"], []),
