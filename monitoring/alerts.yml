@@ -1,11 +1,32 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Alert rules for Prometheus (docs/monitoring.md). Each cluster is one job, whose name begins with holdfast.
+# The rules work with holdfast, OpenBao and Vault, except those with the label `only: holdfast`.
+#
+# OpenBao and Vault keep exporting the last value of a gauge that they no longer update, for example after losing leadership or removing
+# a member. Several rules therefore check that the value is current. Only holdfast exports holdfast_build_info.
 ---
 groups:
   - name: holdfast
     rules:
       - alert: HoldfastServerDown
-        expr: up{job=~"holdfast.*"} == 0
+        # Vault's standbys redirect a scrape with a token, so it fails although they are healthy. If only the leader of an OpenBao or
+        # Vault cluster can be scraped, use its view of the members instead, with the node ID as the instance.
+        expr: >-
+          (
+            up{job=~"holdfast.*"} == 0
+            unless on (job) (
+              vault_core_active{job=~"holdfast.*"} == 1
+              and on (job) sum by (job) (up{job=~"holdfast.*"}) == 1
+              unless on (job) holdfast_build_info{job=~"holdfast.*"}
+            )
+          ) or label_replace(
+            vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
+            and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+            and on (job) sum by (job) (up{job=~"holdfast.*"}) == 1
+            unless on (job) holdfast_build_info{job=~"holdfast.*"}
+            unless on (job) vault_autopilot_healthy{job=~"holdfast.*"} == 1,
+            "instance", "$1", "node_id", "(.*)"
+          )
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -13,7 +34,10 @@ groups:
           description: Ask its /v1/sys/health, or run the playbook status.
 
       - alert: HoldfastSealed
-        expr: vault_core_unsealed{job=~"holdfast.*"} == 0
+        # A sealed OpenBao or Vault stops updating the gauge, so it expires. An unsealed one may keep a 0 with another label `cluster`.
+        expr: >-
+          (vault_core_unsealed{job=~"holdfast.*"} == 0 or on (job, instance) up{job=~"holdfast.*"} == 1)
+          unless on (job, instance) vault_core_unsealed{job=~"holdfast.*"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -21,7 +45,9 @@ groups:
           description: Run the playbook unseal. With auto-unseal, /v1/sys/health says why it stays sealed.
 
       - alert: HoldfastSealFails
-        expr: vault_seal_unreachable_time{job=~"holdfast.*"} > 0
+        expr: >-
+          vault_seal_unreachable_time{job=~"holdfast.*"} > 0
+          and on (job, instance) (vault_core_active{job=~"holdfast.*"} == 1 or holdfast_build_info{job=~"holdfast.*"})
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -42,6 +68,7 @@ groups:
         expr: >-
           vault_autopilot_failure_tolerance{job=~"holdfast.*"} == 0
           and on (job, instance) vault_raft_peers{job=~"holdfast.*"} > 1
+          and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -49,7 +76,10 @@ groups:
           description: Bring the unhealthy servers back, or grow the cluster to three voters. Restart nothing meanwhile.
 
       - alert: HoldfastMemberUnhealthy
-        expr: vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
+        expr: >-
+          vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
+          and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+          unless on (job, instance) vault_autopilot_healthy{job=~"holdfast.*"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -57,7 +87,14 @@ groups:
           description: Run the playbook status, which says why.
 
       - alert: HoldfastFollowerBehind
-        expr: vault_raft_storage_follower_applied_index_delta{job=~"holdfast.*"} > 1000
+        # The time since the last contact stops changing when a member is removed.
+        expr: >-
+          vault_raft_storage_follower_applied_index_delta{job=~"holdfast.*"} > 1000
+          and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+          unless on (job, instance, peer_id) (
+            changes(vault_raft_storage_follower_last_heartbeat_ms{job=~"holdfast.*"}[3m]) == 0
+            unless on (job) holdfast_build_info{job=~"holdfast.*"}
+          )
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -79,7 +116,7 @@ groups:
           sum by (job) (rate(holdfast_responses_total{job=~"holdfast.*", code=~"5.."}[5m]))
           / sum by (job) (rate(holdfast_responses_total{job=~"holdfast.*"}[5m])) > 0.05
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, only: holdfast}
         annotations:
           summary: "{{ $labels.job }} fails more than 5 % of its requests"
           description: Read the log of the leader.
@@ -104,7 +141,7 @@ groups:
       - alert: HoldfastSnapshotOld
         expr: time() - max by (job) (holdfast_snapshot_saved_timestamp_seconds{job=~"holdfast.*"}) > 26 * 3600
         for: 1h
-        labels: {severity: warning}
+        labels: {severity: warning, only: holdfast}
         annotations:
           summary: "Nobody has saved a snapshot of {{ $labels.job }} for more than a day"
           description: Run the playbook snapshot, and look at the job that should.
@@ -112,7 +149,7 @@ groups:
       - alert: HoldfastCertificateEnds
         expr: holdfast_listener_certificate_expiry_timestamp_seconds{job=~"holdfast.*"} - time() < 14 * 86400
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, only: holdfast}
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in less than 14 days"
           description: Renew it with the playbook rotate_certificates.
@@ -120,7 +157,7 @@ groups:
       - alert: HoldfastClusterCaEnds
         expr: min by (job) (holdfast_cluster_ca_expiry_timestamp_seconds{job=~"holdfast.*"}) - time() < 90 * 86400
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, only: holdfast}
         annotations:
           summary: "The CA of the cluster port of {{ $labels.job }} ends in less than 90 days"
           description: Replace it with the playbook rotate_certificates.
@@ -130,7 +167,7 @@ groups:
           holdfast_storage_free_bytes{job=~"holdfast.*"}
           < 2 * holdfast_storage_size_bytes{job=~"holdfast.*"} + 256 * 1024 * 1024
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, only: holdfast}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
           description: Make room before writes are refused.

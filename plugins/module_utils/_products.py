@@ -17,7 +17,7 @@ class Product:
 
     - `program`: the name of its executable in a release file.
     - `check`: the arguments that validate a configuration, or none if it cannot do that.
-    - `settings`: settings that its configuration always needs.
+    - `settings`: top-level settings that its configuration gets, unless the user gives a setting of the same name.
     - `reloaded`: the server and listener settings that it can reload without a restart.
     - `seals_standbys`: whether sys/seal works on every server, and not only on the leader.
     - `leaves_sealed`: whether a removed server seals itself. Otherwise it keeps serving its old data.
@@ -29,7 +29,7 @@ class Product:
     name: str
     program: str
     check: tuple[str, ...] = ()
-    settings: tuple[tuple[str, t.Any], ...] = ()
+    settings: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, hash=False)
     reloaded: tuple[str, ...] = ("custom_response_headers",)
     seals_standbys: bool = True
     leaves_sealed: bool = True
@@ -44,6 +44,10 @@ class Product:
         return self.name.lower()
 
 
+# OpenBao and Vault serve Prometheus only with this block. They drop a series that was not updated within the retention time, and update
+# some only every ten minutes or at an election. Without disable_hostname, the names of gauges would contain the host's name.
+TELEMETRY = {"prometheus_retention_time": "24h", "disable_hostname": True}
+
 HOLDFAST = Product(
     "holdfast",
     "holdfast",
@@ -56,11 +60,18 @@ HOLDFAST = Product(
         "disable_unauthed_rekey_endpoints",
     ),
 )
-OPENBAO = Product("OpenBao", "bao", check=("operator", "validate-config"), leaves_sealed=False, oldest=(2, 4))
+OPENBAO = Product(
+    "OpenBao",
+    "bao",
+    check=("operator", "validate-config"),
+    settings={"telemetry": TELEMETRY},
+    leaves_sealed=False,
+    oldest=(2, 4),
+)
 VAULT = Product(
     "Vault",
     "vault",
-    settings=(("disable_mlock", True),),
+    settings={"disable_mlock": True, "telemetry": TELEMETRY},
     seals_standbys=False,
     has_non_voters=False,
     declares_audit=False,

@@ -157,7 +157,7 @@ def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.
     if options["_given"]["tls"]:
         tls = {"tls_cert_file": paths.certificate, "tls_key_file": paths.key, "tls_min_version": options["tls_min_version"]}
     listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **tls}
-    settings = {**dict(paths.kind.settings), **options["settings"]}
+    settings = {**paths.kind.settings, **options["settings"]}
     lines = [MANAGED, *_keys(head), *_keys(settings, ordered=True), "", *_storage(options, paths, stanzas), ""]
     lines += ['listener "tcp" {', *_keys(listening, "  "), *_keys(options["listener_settings"], "  ", ordered=True), "}"]
     return "\n".join(lines) + "\n" + protected(options, paths.kind)

@@ -13,19 +13,23 @@ import pytest
 from tests.promtool import ALERTS, MONITORING, promtool, queries, rules, selectors
 
 _DAY = 86_400
-# Two hours of metrics from a healthy cluster, in one-minute steps, starting at time 0.
+# Two hours of metrics from a healthy holdfast cluster, in one-minute steps, starting at time 0.
 WELL = {
     "up{}": "1x120",
     'up{instance="b"}': "1x120",
+    "holdfast_build_info{}": "1x120",
+    'holdfast_build_info{instance="b"}': "1x120",
     "vault_core_unsealed{}": "1x120",
     'vault_core_unsealed{instance="b"}': "1x120",
     "vault_seal_unreachable_time{}": "0x120",
     "vault_core_active{}": "1x120",
     'vault_core_active{instance="b"}': "0x120",
     "vault_autopilot_failure_tolerance{}": "1x120",
+    "vault_autopilot_healthy{}": "1x120",
     "vault_raft_peers{}": "3x120",
     'vault_autopilot_node_healthy{node_id="b"}': "1x120",
     'vault_raft_storage_follower_applied_index_delta{peer_id="b"}': "3x120",
+    'vault_raft_storage_follower_last_heartbeat_ms{peer_id="b"}': "20x120",
     "vault_core_leadership_lost_count{}": "7x120",
     'holdfast_responses_total{code="200"}': "0+1000x120",
     'holdfast_responses_total{code="403"}': "0+1000x120",
@@ -63,7 +67,11 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"ServerDown", "NoLeader"},
     ),
     "no tolerance": ({"vault_autopilot_failure_tolerance{}": "1x80 0x40"}, {"NoFailureTolerance"}),
-    "unhealthy": ({'vault_autopilot_node_healthy{node_id="b"}': "1x80 0x40"}, {"MemberUnhealthy"}),
+    "unhealthy": (
+        {'vault_autopilot_node_healthy{node_id="b"}': "1x80 0x40", "vault_autopilot_healthy{}": "1x80 0x40"},
+        {"MemberUnhealthy"},
+    ),
+    "the seal of a standby is dead": ({'vault_seal_unreachable_time{instance="b"}': "0x80 1+60000x40"}, {"SealFails"}),
     "behind": ({'vault_raft_storage_follower_applied_index_delta{peer_id="b"}': "0+20x120"}, {"FollowerBehind"}),
     "elections": ({"vault_core_leadership_lost_count{}": "0+1x120"}, {"LeaderChanges"}),
     "leaders are killed": ({"vault_raft_state_leader{}": "0+1x120"}, {"LeaderChanges"}),
@@ -80,22 +88,103 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "disk": ({"holdfast_storage_size_bytes{}": f"{2**29}x120"}, {"DiskFills"}),
 }
 
+# The same from OpenBao, and from Vault without a token. Server a leads, b is a standby, and c was the leader before.
+OTHERS = {name: row for name, row in WELL.items() if not name.startswith("holdfast_")} | {
+    'vault_raft_storage_follower_last_heartbeat_ms{peer_id="b"}': "600+7x120",
+    'up{instance="c"}': "1x120",
+    'vault_core_unsealed{instance="c"}': "1x120",
+    'vault_core_active{instance="c"}': "0x120",
+    # A former leader keeps its last values.
+    'vault_raft_peers{instance="c"}': "3x120",
+    'vault_seal_unreachable_time{instance="c"}': "60000x120",
+    'vault_autopilot_healthy{instance="c"}': "0x120",
+    'vault_autopilot_failure_tolerance{instance="c"}': "0x120",
+    'vault_autopilot_node_healthy{instance="c",node_id="b"}': "0x120",
+    'vault_raft_storage_follower_applied_index_delta{instance="c",peer_id="b"}': "5000x120",
+}
+# Vault with a token: the scrapes of the standbys fail.
+LEADER_ONLY = {name: row for name, row in OTHERS.items() if "instance" not in name} | {
+    'up{instance="b"}': "0x120",
+    'up{instance="c"}': "0x120",
+}
+_B_STOPS = {
+    'up{instance="b"}': "1x80 0x40",
+    "vault_autopilot_healthy{}": "1x80 0x40",
+    "vault_autopilot_failure_tolerance{}": "1x80 0x40",
+    'vault_autopilot_node_healthy{node_id="b"}': "1x80 0x40",
+}
+_NOT_SHARED = ("a standby is down", "a standby is sealed", "the seal of a standby is dead", "unhealthy", "all are down")
+SHARED_CASES = {
+    name: case
+    for name, case in CASES.items()
+    if name not in _NOT_SHARED and not any(series.startswith("holdfast_") for series in case[0])
+} | {
+    "a standby stops": (_B_STOPS, {"ServerDown", "MemberUnhealthy", "NoFailureTolerance"}),
+    "a dead member was removed": (
+        {
+            'vault_autopilot_node_healthy{node_id="gone"}': "0x120",
+            'vault_raft_storage_follower_applied_index_delta{peer_id="gone"}': "5000x120",
+            'vault_raft_storage_follower_last_heartbeat_ms{peer_id="gone"}': "38052x120",
+        },
+        set(),
+    ),
+}
+OTHERS_CASES = SHARED_CASES | {
+    "a standby is down": CASES["a standby is down"],
+    "a standby is sealed": CASES["a standby is sealed"],
+    "unhealthy": CASES["unhealthy"],
+    "sealed for longer than the retention time": ({'vault_core_unsealed{instance="b"}': "0x60 stale"}, {"Sealed"}),
+    "an old value with another cluster label": ({'vault_core_unsealed{cluster="old"}': "0x120"}, set()),
+}
+LEADER_ONLY_CASES = SHARED_CASES | {
+    "nobody leads": (
+        {name: "" for name in LEADER_ONLY if not name.startswith("up")} | {"up{}": "0x120"},
+        {"ServerDown", "NoLeader"},
+    ),
+}
+SHAPES = {
+    "holdfast": (WELL, CASES),
+    "OpenBao, or Vault without a token": (OTHERS, OTHERS_CASES),
+    "Vault with a token": (LEADER_ONLY, LEADER_ONLY_CASES),
+}
 
-def _case(name: str, changed: dict[str, str], firing: set[str]) -> dict[str, Any]:
-    series = [
-        {"series": key.replace("{", '{job="holdfast",' + ("" if "instance" in key else 'instance="a",')), "values": row}
-        for key, row in (WELL | changed).items()
+
+def _series(job: str, rows: dict[str, str]) -> list[dict[str, str]]:
+    """Return promtool's input for one cluster. Series without an instance belong to server a."""
+    return [
+        {"series": key.replace("{", f'{{job="{job}",' + ("" if "instance" in key else 'instance="a",')), "values": row}
+        for key, row in rows.items()
         if row
     ]
-    expected = [{"labels": f'{{alertname="Holdfast{alert}"}}', "value": 1} for alert in firing]
-    asked = {"expr": 'group by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "90m", "exp_samples": expected}
-    return {"name": name, "interval": "1m", "input_series": series, "promql_expr_test": [asked]}
+
+
+def _expect(query: str, labels: list[str]) -> dict[str, Any]:
+    """Return promtool's check that after 90 minutes the query has exactly the series with these labels."""
+    return {"expr": query, "eval_time": "90m", "exp_samples": [{"labels": one, "value": 1} for one in labels]}
+
+
+def test_every_alert_has_a_case_on_each_product_that_can_raise_it() -> None:
+    def covered(cases: dict[str, tuple[dict[str, str], set[str]]]) -> set[str]:
+        return {f"Holdfast{alert}" for _, firing in cases.values() for alert in firing}
+
+    assert covered(CASES) == {rule["alert"] for rule in rules()}
+    assert covered(OTHERS_CASES) == {rule["alert"] for rule in rules() if "only" not in rule["labels"]}
+    assert covered(OTHERS_CASES) - covered(LEADER_ONLY_CASES) == {"HoldfastSealed"}
 
 
 @pytest.mark.slow
-def test_alerts_fire_and_stay_quiet(tmp_path: Path) -> None:
-    assert {f"Holdfast{alert}" for _, firing in CASES.values() for alert in firing} == {r["alert"] for r in rules()}
-    tests = [_case(name, *case) for name, case in CASES.items()]
+@pytest.mark.parametrize("shape", SHAPES)
+def test_alerts_fire_and_stay_quiet(shape: str, tmp_path: Path) -> None:
+    """Each case is a job in the same Prometheus, which is fast and also shows that the rules keep clusters apart."""
+    well, cases = SHAPES[shape]
+    series = _series("holdfast-b-stops", well | _B_STOPS)
+    down = 'group by (instance) (ALERTS{job="holdfast-b-stops",alertname="HoldfastServerDown",alertstate="firing"})'
+    checks = [_expect(down, ['{instance="b"}'])]
+    for name, (changed, firing) in cases.items():
+        series += _series(f"holdfast: {name}", well | changed)
+        query = f'group by (alertname) (ALERTS{{job="holdfast: {name}",alertstate="firing"}})'
+        checks.append(_expect(query, [f'{{alertname="Holdfast{alert}"}}' for alert in firing]))
+    tests = [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]
     (tmp_path / "cases.json").write_text(json.dumps({"rule_files": [str(ALERTS)], "tests": tests}))
     done = promtool("test", "rules", tmp_path / "cases.json")
     assert done.returncode == 0, done.stdout
@@ -119,3 +208,14 @@ def test_every_series_is_named_with_its_job() -> None:
 def test_the_manual_has_every_alert() -> None:
     manual = (MONITORING.parent / "docs" / "monitoring.md").read_text()
     assert set(re.findall(r"`(Holdfast\w+)`", manual)) == {rule["alert"] for rule in rules()}
+    marked = set(re.findall(r"(?m)^\| `(Holdfast\w+)`.*\| holdfast only \|$", manual))
+    assert marked == {rule["alert"] for rule in rules() if rule["labels"].get("only") == "holdfast"}
+
+
+def test_the_dashboard_marks_exactly_the_queries_that_need_holdfast() -> None:
+    dashboard = json.loads((MONITORING / "dashboard.json").read_text())
+    assert "holdfast_" not in json.dumps(dashboard["templating"])
+    for panel in dashboard["panels"]:
+        for target in panel["targets"]:
+            marked = "(holdfast only)" in panel["title"] + target["legendFormat"]
+            assert marked == ("holdfast_" in target["expr"]), panel["title"]

@@ -165,6 +165,25 @@ def test_the_installed_product_is_detected_for_removal(tmp_path: pathlib.Path, t
     assert kind_here(options(config_dir=str(tmp_path), cluster_name=cluster)) == KINDS[found]
 
 
+DEFAULT_TELEMETRY = 'telemetry = { "disable_hostname" = true, "prometheus_retention_time" = "24h", }'
+
+
+@pytest.mark.parametrize(
+    ("kind", "settings", "lines"),
+    [
+        (HOLDFAST, {}, []),
+        (OPENBAO, {}, [DEFAULT_TELEMETRY]),
+        (VAULT, {"ui": True}, [DEFAULT_TELEMETRY]),
+        (VAULT, {"telemetry": {"statsd_address": "127.0.0.1:8125"}}, ['telemetry = { "statsd_address" = "127.0.0.1:8125", }']),
+        (OPENBAO, {"telemetry": None}, []),
+    ],
+)
+def test_telemetry_is_enabled_unless_the_user_gives_a_block(kind: Product, settings: dict[str, t.Any], lines: list[str]) -> None:
+    wish = files.named(options(settings=settings), kind)
+    configuration = files.configuration(wish, files.InstancePaths.of(wish, kind), [])
+    assert [line for line in configuration.splitlines() if "telemetry" in line] == lines
+
+
 def test_product_specific_settings_are_written_only_for_that_product() -> None:
     texts = {}
     for kind in KINDS.values():
