@@ -170,8 +170,8 @@ def check_healthy(cluster: LocalCluster, prometheus: Prometheus, scraped: int) -
     assert len(prometheus.query("vault_core_active == 1")) == 1
 
 
-def check_failures(cluster: LocalCluster, prometheus: Prometheus, scraped: int) -> str:
-    """Check a failover, then a stopped standby, then a sealed leader. Return the sealed server."""
+def check_failures(cluster: LocalCluster, prometheus: Prometheus, scraped: int, sealed_alert: str) -> None:
+    """Check a failover, a stopped standby, a sealed leader and a lost quorum. Leave two servers stopped."""
     first = cluster.leader()
     for _attempt in range(5):  # The same server may be elected again.
         post(cluster, "sys/step-down")
@@ -187,8 +187,9 @@ def check_failures(cluster: LocalCluster, prometheus: Prometheus, scraped: int) 
     eventually(prometheus.alerts, {"HoldfastServerDown", "HoldfastMemberUnhealthy", "HoldfastNoFailureTolerance"})
     assert prometheus.servers('ALERTS{alertname="HoldfastServerDown"}') == [standby]
     cluster.session().post(f"{cluster.url(leader)}/v1/sys/seal", timeout=60).raise_for_status()
-    eventually(lambda: prometheus.alerts() - {"HoldfastSealed"}, {"HoldfastServerDown", "HoldfastNoLeader"})
-    return leader
+    eventually(lambda: leader in prometheus.servers(f'ALERTS{{alertname="{sealed_alert}"}}'), True)
+    cluster.stop(leader)  # A sealed holdfast server still votes.
+    eventually(prometheus.alerts, {"HoldfastServerDown", "HoldfastNoLeader"})
 
 
 def test_scraping_with_a_token(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
@@ -202,8 +203,7 @@ def test_scraping_with_a_token(cluster: LocalCluster, tmp_path: pathlib.Path) ->
     with scraping(cluster, tmp_path, token) as prometheus:
         check_healthy(cluster, prometheus, scraped)
         check_dashboard(prometheus, is_holdfast, empty=["Tokens"])  # The first count can take ten minutes; see the next test.
-        sealed = check_failures(cluster, prometheus, scraped)
-        assert sealed in prometheus.servers('ALERTS{alertname="HoldfastServerDown"}')
+        check_failures(cluster, prometheus, scraped, "HoldfastServerDown")
 
 
 def test_scraping_without_a_token_and_with_a_custom_telemetry_block(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
@@ -214,5 +214,4 @@ def test_scraping_without_a_token_and_with_a_custom_telemetry_block(cluster: Loc
     with scraping(cluster, tmp_path, "") as prometheus:
         check_healthy(cluster, prometheus, 3)
         check_dashboard(prometheus, product(cluster) == "holdfast")
-        sealed = check_failures(cluster, prometheus, 3)
-        eventually(lambda: prometheus.servers('ALERTS{alertname="HoldfastSealed"}'), [sealed])
+        check_failures(cluster, prometheus, 3, "HoldfastSealed")
