@@ -82,11 +82,13 @@ certificate:
   description: The certificates in the file of the server's first TLS listener, in PEM.
   returned: unless there is an RV(error)
   type: str
+  sample: "-----BEGIN CERTIFICATE-----\nMIIB..."
 log:
   description: The last 50 lines of the server's log.
   returned: unless there is an RV(error)
   type: list
   elements: str
+  sample: ["vault.service: Failed with result 'oom-kill'."]
 commands:
   description: The shell commands that stop the server, reload it, and show its log.
   returned: unless there is an RV(error)

@@ -182,6 +182,7 @@ observed:
   description: The input of the diagnosis, for the playbooks of this collection. Its content may change in any version.
   returned: success
   type: dict
+  sample: {leader: "https://10.0.0.1:8200", leases: 12}
   version_added: 0.3.0
 problems:
   description: The cause of each finding with the severity V(problem). Empty if the cluster is healthy.
