@@ -125,6 +125,12 @@ class Server:
                 env=environment,
             )
 
+    def recover(self, *flags: str) -> subprocess.CompletedProcess[str]:
+        """Run `operator raft recover` with this server's configuration."""
+        command = [*self.program, "operator", "raft", "recover", f"-config={self.config}", *flags]
+        environment = {**os.environ, "PYTHONPATH": str(SOURCE)}
+        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=False)
+
     def start(self) -> None:
         self.launch()
         wait_for(lambda: self.get("sys/seal-status").status == 200 or self.ended(), f"{self.node_id} answers")

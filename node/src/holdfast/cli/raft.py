@@ -13,6 +13,7 @@ from holdfast.cli.client import Client
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import exported, key_value, show, table
+from holdfast.cli.recover import recover
 from holdfast.cli.snapshot import inspect_file, restore, save
 
 
@@ -150,6 +151,9 @@ def rotate_tls(client: Client, check: bool, form: str) -> None:
         return
     click.echo(key_value([("Rotating", data["rotating"]), ("Waiting For", ", ".join(data["waiting_for"]) or "nobody")]))
     click.echo(table(("Authority (SHA-256)", "Expires"), [(a["sha256"], a["not_after"]) for a in data["authorities"]]))
+
+
+raft.add_command(recover)
 
 
 @raft.group("snapshot", short_help="Save and restore snapshots.")

@@ -431,7 +431,8 @@ class Pull(NamedTuple):
 class Removed(NamedTuple):
     """A notice to a server that the committed configuration at `index` removed it.
 
-    `term` is the term of the newest entry that the sender knows to be committed.
+    `term` is the term of the newest entry that the sender knows to be committed. With an `index` of 0, it is the
+    sender's current term, and the notice concerns only a server of an earlier incarnation (raft/incarnation.py).
     """
 
     index: int  # type: ignore[assignment]

@@ -12,18 +12,21 @@ copy of an entry.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Mapping
 from typing import Any
 
 import msgpack
 
 from holdfast.consensus import types as t
-from holdfast.consensus.raft import log_match, membership, quorum
+from holdfast.consensus.raft import incarnation, log_match, membership, quorum
 from holdfast.consensus.raft.pysyncobj_adapter import CANDIDATE, use_clock
 from holdfast.consensus.raft.snapshots import StateFiles
 from holdfast.consensus.raft.state import Callback
 from holdfast.consensus.types import Configuration, Message, NotLeaderError
 from holdfast.consensus.wal.writer import ENTRY_EXTRA
+
+logger = logging.getLogger("holdfast.raft")
 
 MAX_TERM_JUMP = 1 << 32  # elections never advance this far; accepting such a jump could exhaust the term numbers
 _APPLY_BYTES_PER_STEP = 4 * 1024 * 1024  # bytes of entries applied per step, so that the event loop stays responsive
@@ -115,9 +118,38 @@ class Raft(StateFiles):
             ):  # two servers that each consider the other removed would otherwise reply forever
                 self.network.send(peer, removal)
             return
-        if getattr(message, "term", 0) > self.current_term + MAX_TERM_JUMP:
-            raise ValueError(f"term {message.term} is implausibly far ahead of the current term {self.current_term}")  # type: ignore[union-attr]
+        term, own = getattr(message, "term", 0), self.current_term
+        if term > own + MAX_TERM_JUMP:
+            raise ValueError(f"term {term} is implausibly far ahead of the current term {own}")
+        if term != own:  # rarely true, which saves two calls per message
+            if incarnation.precedes(own, term):
+                self._fence(peer, term)
+                return
+            if incarnation.precedes(term, own):
+                if not isinstance(message, t.Removed):
+                    self.network.send(peer, self.recovery_notice())
+                return
         self._handlers[type(message)](peer, message, self.clock())
+
+    def recovery_notice(self) -> t.Removed:
+        """Return the message that fences a server of an earlier incarnation. Other servers ignore it."""
+        return t.Removed(0, self.current_term)
+
+    def _fence(self, peer: str, term: int) -> None:
+        """Leave the cluster for good, because `peer` has shown that it was recovered without this server.
+
+        Nothing more is acknowledged, not even what is already committed: the recovered cluster may not have it.
+        """
+        logger.error(
+            "the cluster was recovered from quorum loss without this server: wipe it and join it again",
+            extra={"fields": {"peer": peer, "term": term}},
+        )
+        # Log the removal before the term. If a power loss kept only the term, this server would pass for a member of
+        # the new incarnation. The term is stored so that a recovery from this server's data supersedes that incarnation.
+        self._mark_removed()
+        self._follow(term, None)
+        self._outbox.clear()
+        self._abandon_callbacks(0)
 
     def propose(self, command: bytes, callback: Callback) -> None:
         """Append a command, which is a type byte followed by a payload.
@@ -205,10 +237,15 @@ class Raft(StateFiles):
                 self._garbage.remove(item)
 
     def removal_of(self, peer: str) -> t.Removed | None:
-        """Return the `Removed` message for `peer` if a committed configuration removed it, otherwise None."""
+        """Return the `Removed` message for `peer` if a committed configuration removed it, otherwise None.
+
+        A server that is still catching up on an earlier incarnation ignores its removals, because `peer` may have
+        joined again since and would take the message for one from that incarnation.
+        """
         index, committed = self.history.at(self.commit)
         if peer in committed.removed and committed.member(peer) is None and self.history.latest.member(peer) is None:
-            return t.Removed(index, self.log.term_at(self.commit))
+            term = self.log.term_at(self.commit)
+            return None if incarnation.precedes(term, self.current_term) else t.Removed(index, term)
         return None
 
     def disconnected(self, peer: str) -> None:
@@ -366,6 +403,8 @@ class Raft(StateFiles):
             self._applied_entry(entry, result)
 
     def _on_removed(self, peer: str, m: t.Removed, now: float) -> None:
+        if m.index == 0:  # a recovery notice, meant for an earlier holder of this node ID
+            return
         leading = self.leadership
         if leading is not None:
             # A member that lags too far to know that this leader was added again rejects it, because removal revokes

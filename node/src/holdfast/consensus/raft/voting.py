@@ -8,14 +8,18 @@ is durable.
 
 from __future__ import annotations
 
+import logging
 from typing import Any
 
 from holdfast.consensus import types as t
-from holdfast.consensus.raft import quorum
+from holdfast.consensus.raft import incarnation, quorum
 from holdfast.consensus.raft.election import up_to_date
 from holdfast.consensus.raft.pysyncobj_adapter import CANDIDATE, FOLLOWER, Peer
 from holdfast.consensus.raft.state import RaftState
 
+logger = logging.getLogger("holdfast.raft")
+
+_EXHAUSTED_RETRY_S = 60.0  # between two log lines of a server that has no term left to campaign in
 FRUITLESS_PULLS = 2  # after this many requests for a restore file without progress, assume that no server has it
 
 
@@ -62,6 +66,13 @@ class Voting(RaftState):
         if self.state != FOLLOWER:
             self.set_state(FOLLOWER)
         self._follow(self.current_term, None)
+        if incarnation.precedes(self.current_term, self.current_term + 1):  # that term would fence all other servers
+            logger.error(
+                "no leader can be elected, because the cluster has used up its election terms: stop all servers and "
+                "run `holdfast operator raft recover` on the one with the longest log"
+            )
+            self.hold_off_until = now + _EXHAUSTED_RETRY_S
+            return
         if transfer:
             self._elect(now, True)
             return

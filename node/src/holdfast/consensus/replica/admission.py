@@ -4,17 +4,29 @@
 from __future__ import annotations
 
 from holdfast.consensus import types as t
+from holdfast.consensus.raft import incarnation
 from holdfast.consensus.raft.raft import Raft
 from holdfast.consensus.transport.transport import Refusal
 
 
-def refusal(raft: Raft, peer: str, key: str, since: int) -> Refusal | None:
+def announced_term(raft: Raft) -> int:
+    """Return the term for this server's hello.
+
+    A fenced server has stored a term of the incarnation that replaced its own, and must not pass for a member of that.
+    """
+    return raft.log.term_at(raft.log.last) if raft.removed else raft.current_term
+
+
+def refusal(raft: Raft, peer: str, key: str, since: int, term: int = 0) -> Refusal | None:
     """Return the reason to reject `peer`, or None to accept it.
 
     Removal from the cluster revokes access, even if the node ID is reused later. `key` is the fingerprint of the peer's
     certificate key, or "" if it is not known yet. `since` is the log index at which the peer claims to have been added,
-    or 0.
+    or 0. `term` comes from its hello, or is 0.
     """
+    # Rejecting the connection also keeps out what carries no term: reads, file transfers and forwarded requests.
+    if incarnation.precedes(term, raft.current_term):
+        return "the cluster was recovered from quorum loss without it: wipe it", raft.recovery_notice()
     removal = raft.removal_of(peer)
     if removal is not None:
         return "it was removed from the cluster", removal

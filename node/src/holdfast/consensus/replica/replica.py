@@ -179,7 +179,7 @@ class Replica:
             lambda peer, message: self.driver.receive(peer, message),
             self._connected,
             self._lost,
-            lambda peer, key, since: admission.refusal(self.raft, peer, key, since),
+            lambda peer, key, since, term: admission.refusal(self.raft, peer, key, since, term),
         )
         self.certificates = certificates.Certificates(self._identity, credentials, self.transport)
         self.raft = Raft(
@@ -254,6 +254,7 @@ class Replica:
             self.changed()
 
     def _follow_configuration(self) -> None:
+        self.transport.hello = replace(self.transport.hello, term=admission.announced_term(self.raft))
         if self.raft.removed:
             self.transport.addresses = {}
             return

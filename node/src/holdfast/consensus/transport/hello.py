@@ -24,6 +24,7 @@ class Hello:
     - `life`: its incarnation number (consensus/transport/clone_guard.py).
     - `answers`: 1 if, as leader, it accepts `ReadIndex` and small client requests. Older versions do not.
     - `seals`: the same as `ServerHealth.seals`.
+    - `term`: a term of its incarnation (consensus/raft/incarnation.py), or 0 if it has none or is an older version.
 
     A newer version may append more fields.
     """
@@ -38,6 +39,7 @@ class Hello:
     life: int = 0
     answers: int = 0
     seals: tuple[str, ...] = ()
+    term: int = 0
 
     def pack(self) -> bytes:
         """Encode this server description as the payload of a hello frame."""
@@ -53,6 +55,7 @@ class Hello:
                 self.life,
                 self.answers,
                 self.seals,
+                self.term,
             ]
         )
         return packed
@@ -71,11 +74,10 @@ class Hello:
         if not all(isinstance(f, str) for f in fields[1:6]):
             raise codec.WireError("the peer's hello message has a field of the wrong type")
         node_id, cluster_id, address, api_addr, version = fields[1:6]
-        numbers = [n if type(n) is int and 0 <= n <= codec.MAX_NUMBER else 0 for n in (*fields[6:9], 0, 0, 0)]
         seals = fields[9] if len(fields) > 9 and isinstance(fields[9], list) else []
         known = tuple(name for name in seals if isinstance(name, str))
-        since, life, answers = numbers[:3]
-        return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, answers, known)
+        since, life, answers, term = (_number(fields, position) for position in (6, 7, 8, 10))
+        return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, answers, known, term)
 
     def check(self, peer: str, cluster_id: str) -> None:
         """Raise WireError unless this hello has the node ID `peer`, taken from the certificate, and the given
@@ -85,6 +87,12 @@ class Hello:
             raise codec.WireError(f"a peer calls itself {self.node_id}, but has the certificate of {peer}")
         if self.cluster_id != cluster_id:
             raise codec.WireError("the peer belongs to another cluster")
+
+
+def _number(fields: list[Any], position: int) -> int:
+    """Return an optional numeric field of a hello, or 0 if it is missing or invalid."""
+    value = fields[position] if position < len(fields) else 0
+    return value if type(value) is int and 0 <= value <= codec.MAX_NUMBER else 0
 
 
 def key_fingerprint(public_key: bytes) -> str:

@@ -71,13 +71,13 @@ class Transport:
         receive: Callable[[str, Message], None],
         connected: Callable[[str], None],
         lost: Callable[[str], None],
-        refusal: Callable[[str, str, int], Refusal | None],
+        refusal: Callable[[str, str, int, int], Refusal | None],
     ) -> None:
         """Create the transport without opening any connection.
 
-        `refusal(peer, key, since)` returns the reason to reject a peer, or None to accept it. `key` is the fingerprint
-        of the peer's certificate key, or "" to check only the name. `since` comes from the peer's hello and is 0 until
-        that arrives.
+        `refusal(peer, key, since, term)` returns the reason to reject a peer, or None to accept it. `key` is the
+        fingerprint of the peer's certificate key, or "" to check only the name. `since` and `term` come from the peer's
+        hello and are 0 until that arrives.
         """
         self.hello = hello
         self._server_context, self._client_context = contexts
@@ -201,7 +201,7 @@ class Transport:
         transport.close()
         if names != [peer]:
             return f"a different server ({', '.join(names) or 'unnamed'}) is at that address"
-        refused = self._refusal(peer, key, 0)
+        refused = self._refusal(peer, key, 0, 0)
         return refused[0] if refused else ""
 
     def _member_addresses(self) -> set[str]:
@@ -218,17 +218,21 @@ class Transport:
         out = {
             peer
             for peer in (*self._connections, *(self.streams.peers() if self.streams else ()))
-            if self._refusal(peer, "", 0)
+            if self._recheck(peer)
         }
         for connection in [c for many in self._connections.values() for c in many]:
             if connection.peer in self._out & out:
-                connection.refuse(*(self._refusal(connection.peer, "", 0) or ("",)))
+                connection.refuse(*(self._recheck(connection.peer) or ("",)))
             else:
                 connection.close_if_stale(now)
         for peer in self._out & out:
             if self.streams is not None:
                 self.streams.drop(peer)
         self._out = out
+
+    def _recheck(self, peer: str) -> Refusal | None:
+        """Return the reason to reject a peer that was accepted earlier, or None."""
+        return self._refusal(peer, "", 0, self.peers[peer].term if peer in self._connections else 0)
 
     def _say_links(self) -> None:
         payload: bytes = msgpack.packb(sorted(self._connections))
@@ -277,7 +281,7 @@ class Transport:
             hello = Hello.unpack(payload)
             hello.check(connection.peer, self.hello.cluster_id)
             self._pending.discard(connection)
-            refused = self._refusal(connection.peer, connection.key, hello.since) or self._reject_clone(
+            refused = self._refusal(connection.peer, connection.key, hello.since, hello.term) or self._reject_clone(
                 connection.peer, hello
             )
             if refused is not None:
@@ -435,7 +439,7 @@ class Transport:
             if not known:
                 raise OSError(f"the address of {peer} is not known")
             transport = await self._connect(lambda: protocol, known)
-            refused = self._refusal(peer, peer_key_fingerprint(transport), 0)
+            refused = self._refusal(peer, peer_key_fingerprint(transport), 0, 0)
             if refused:
                 transport.close()
                 raise OSError(f"rejected the peer at {known}: {refused[0]}")

@@ -65,6 +65,7 @@ class _Scan:
     reads: int
     segments: list[Segment] = field(default_factory=list)
     last_flush: int = 0  # offset of the last flush in the last segment, or 0 if it has none
+    unfinished: str = ""  # a last segment whose creation was interrupted, or ""
 
 
 def recover(disk: Disk, segment_size: int, reads: int = FORMAT) -> tuple[Wal, Recovered]:
@@ -73,22 +74,33 @@ def recover(disk: Disk, segment_size: int, reads: int = FORMAT) -> tuple[Wal, Re
     A torn tail is truncated; any other damage raises WalError. `reads` is the highest format that this version
     supports. Data in a newer format is left unchanged.
     """
+    file = TailMarkerFile(disk)
+    scan = _scan(disk, file, reads)
+    return _resume(disk, segment_size, scan, file), scan.result
+
+
+def read(disk: Disk) -> Recovered:
+    """Return the state that `recover` would find, without writing anything. Raises WalError like `recover`."""
+    return _scan(disk, TailMarkerFile(disk), FORMAT).result
+
+
+def _scan(disk: Disk, file: TailMarkerFile, reads: int) -> _Scan:
     scan = _Scan(Recovered([]), reads)
     try:
-        return _recover(disk, segment_size, scan)
+        _scan_directory(disk, file, scan)
     except CorruptionError as error:
         found = scan.result
         raise WalError(f"{error}; {repair_hint(found.node_id, last_configuration(found))}") from None
+    return scan
 
 
-def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered]:
+def _scan_directory(disk: Disk, file: TailMarkerFile, scan: _Scan) -> None:
     names = sorted(name for name in disk.list() if name.startswith("wal-"))
     for name in names:
         if not _SEGMENT.fullmatch(name):
             raise WalError(
                 f"{name} is not a write-ahead log segment, but its name begins like one: move it out of the directory"
             )
-    unfinished = ""
     for name in names:
         try:
             data = disk.read(name)
@@ -102,11 +114,10 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
                 raise CorruptionError(
                     f"{name}: offset 0 is damaged but entries after it were durable: the disk has lost data"
                 )
-            unfinished = name
+            scan.unfinished = name
             break
         _scan_segment(scan, name, data)
     result = scan.result
-    file = TailMarkerFile(disk)
     if not names and NAME not in disk.list():
         raise CorruptionError("the Raft write-ahead log has no segments: restore the files of its directory")
     _check_end(disk, scan.segments, file.read())
@@ -114,6 +125,11 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
     if latest is not None and latest.format > scan.reads:
         raise NewerFormatError(latest.format, scan.reads)
     _check(result, names[0])
+
+
+def _resume(disk: Disk, segment_size: int, scan: _Scan, file: TailMarkerFile) -> Wal:
+    """Make the scanned log durable as it was read, and return a writer that continues it."""
+    result, unfinished = scan.result, scan.unfinished
     if unfinished:
         disk.remove(unfinished)
         disk.sync_dir()
@@ -134,7 +150,7 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
     _settle_tail(disk, scan.segments[-1], scan.last_flush)
     log = Wal(disk, head, scan.segments, segment_size, file)
     log.note_end()
-    return log, result
+    return log
 
 
 def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:

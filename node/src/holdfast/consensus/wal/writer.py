@@ -273,6 +273,20 @@ class Wal:
         if batch.drop_below:
             self._drop(batch.drop_below)
 
+    def write_atomically(self, batch: Batch) -> None:
+        """Write one batch as a new segment, so that a power loss leaves either all of its records or none.
+
+        No spare is used: after an interruption it would hold valid records for the next segment. Raises OSError.
+        """
+        sequence = self._segments[-1].sequence + 1
+        records = [(HEAD, batch.head.pack(sequence)), *batch.records]
+        data = b"".join(record(sequence, kind, payload) for kind, payload in records)
+        size = max(self._segment_size, len(data))
+        _publish(self._disk, segment_name(sequence), data, size)
+        self._segments.append(Segment(sequence, batch.head.prev_index, len(data), size))
+        self._under_way -= batch.size
+        self.note_end()
+
     def capacity(self, free: int) -> int:
         """Return how many bytes can safely be logged, given `free` bytes of disk above the reserve.
 
@@ -393,13 +407,17 @@ def create(
     disk: Disk, cluster_id: str, node_id: str, segment_size: int, entries: Sequence[Entry] = (), term: int = 0
 ) -> None:
     """Atomically create a new, durable log in an empty directory. Open it with `recover`."""
-    name = segment_name(1)
     parts = [record(1, HEAD, Head(cluster_id, node_id).pack(1)), record(1, META, msgpack.packb([term, None]))]
     parts += [record(1, ENTRY, ENTRY_HEAD.pack(e.index, e.term) + e.command) for e in entries]
     data = b"".join(parts)
     TailMarkerFile(disk).create(TailMarker(1, len(data), segment_size))
-    disk.create("new-" + name, segment_size)
-    disk.write("new-" + name, 0, data)
+    _publish(disk, segment_name(1), data, segment_size)
+
+
+def _publish(disk: Disk, name: str, data: bytes, size: int) -> None:
+    """Create a durable file of `size` bytes that begins with `data`. It gets its name only once it is complete."""
+    with_reserve(disk, lambda: disk.create("new-" + name, size))
+    with_reserve(disk, lambda: disk.write("new-" + name, 0, data))
     disk.sync("new-" + name)
     disk.rename("new-" + name, name)
     disk.sync_dir()

@@ -136,6 +136,12 @@ class RaftLifecycle:
             raise StorageError(
                 f"{folder} is not a directory: restore the data directory as it was, or choose another path"
             )
+        if os.path.exists(folder / "peers.json"):
+            log.warning(
+                "peers.json has no effect: to recover from quorum loss, stop the server and run "
+                "`holdfast operator raft recover`",
+                extra={"fields": {"file": str(folder / "peers.json")}},
+            )
         if self.has_state():
             await self._run()
         else:  # bind now, so that a port conflict does not surface in the middle of a join

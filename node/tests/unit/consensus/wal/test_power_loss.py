@@ -232,7 +232,7 @@ BROKEN: dict[str, tuple[Any, str, str, str]] = {
     "names are not synced": (FileDisk, "sync_dir", "os.fsync(descriptor)", "pass"),
     "snapshots are not synced": (files, "write", "file.flush()\n        os.fsync(file.fileno())", "pass"),
     "names of snapshots are not synced": (StateMachine, "begin_snapshot", "self._disk.sync_dir()", "pass"),
-    "a new journal has no durable name": (writer, "create", "disk.sync_dir()", "pass"),
+    "a new journal has no durable name": (writer, "_publish", "disk.sync_dir()", "pass"),
     "what is on its way counts": (
         Driver,
         "_written",
