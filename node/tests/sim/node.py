@@ -138,7 +138,7 @@ class Node:
         self.rotten: set[str] = set()  # files that this test has damaged
         self.newer = False  # runs the next version
         self.generation = 0
-        self.life = 1  # incarnation number, incremented by each wipe
+        self.life = 1  # incremented by each wipe
         self.rate = 1.0
         self.offset = 0.0
         self.raft: Any = None
@@ -162,7 +162,7 @@ class Node:
         writer.create(self.disk, cluster_id, self.id, SEGMENT, first, 1 if first else 0)
 
     def wipe(self) -> None:
-        """Replace the disk with an empty one and start a new incarnation."""
+        """Replace the disk with an empty one and start a new life."""
         assert not self.up
         self.life += 1
         self.disk = SimDisk(random.Random(self.rng.random()))
@@ -217,7 +217,7 @@ class Node:
         self._watch(self.raft, log=self.raft.log)
         self.promises.watch(self.raft)
         self.witness = Witness(self)
-        self.raft.eligible = not self.sealed
+        self.raft.eligible, self.raft.key = not self.sealed, f"{self.id}/{self.life}"
         self.raft.has_space, self.raft.roomy = self.has_space, self.roomy
         self._room_at = float("-inf")
         self._tick(self.generation)
@@ -403,7 +403,7 @@ class _Watch:
         node = self.node
         node.witness.told = True
         node.world.removed.add(node.id)
-        if node.world.facts.member(node.id):
+        if node.world.facts.member(node.id) and not node.witness.fenced:
             raise Violation(f"{node.id} takes itself for removed, and is a member")
 
     def fatal(self, reason: str) -> None:

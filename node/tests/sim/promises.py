@@ -108,7 +108,7 @@ class Journal:
 
 
 class Promises:
-    """The durability checks for one incarnation of one server."""
+    """The durability checks for one server, until it is wiped."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -117,10 +117,15 @@ class Promises:
         self._rng = random.Random(node.id)
         self._writing: writer.Batch | None = None
 
-    def started(self, recovered: t.Recovered) -> None:
-        """Record the recovered log, which is durable from now on."""
+    def compare(self, recovered: t.Recovered) -> Journal:
+        """Check that a log read from the disk has exactly what was durable, and return its model."""
         found = Journal.of(recovered)
         self._compare(found, "has lost or found records")
+        return found
+
+    def started(self, recovered: t.Recovered) -> None:
+        """Record the recovered log, which is durable from now on."""
+        found = self.compare(recovered)
         found.votes = {**(self.journal.votes if self.journal else {}), **found.votes}
         self.journal, self._writing = found, None
         self.node.disk.before_call = self._look

@@ -12,18 +12,23 @@ from tests.sim.checks import Violation
 from tests.sim.endurance import endure
 from tests.sim.node import Node
 from tests.sim.pilot import Pilot
+from tests.sim.recovery import Border, recover
 from tests.sim.schedules import SCHEDULES
 from tests.sim.swarm import guests
 from tests.sim.world import KEYS, TIMING, World
 
 EACH = 4  # directed schedules a seed
+RECOVERY_EVERY = 3  # seeds per run with recoveries from quorum loss
 
 
 def run(seed: int, faults_for: float = 10.0) -> World:
     """Run a seed's directed schedules and random faults, and return the last world. Raise Violation if a check fails."""
     for number in range(seed * EACH, (seed + 1) * EACH):
         run_schedule(number)
-    return run_chaos(seed, faults_for)
+    world = run_chaos(seed, faults_for)
+    if seed % RECOVERY_EVERY == 0:
+        run_recovery(seed)
+    return world
 
 
 def run_schedule(number: int) -> World:
@@ -58,10 +63,7 @@ def run_chaos(seed: int, faults_for: float) -> World:
     guests(world, chaos.operator, rng)
     if rng.random() < 0.5:
         Pilot(world, chaos.operator)
-    end = world.now + faults_for
-    while world.now < end:
-        world.run(world.now + rng.expovariate(25))
-        chaos.event()
+    _disturb(faults_for, rng, chaos)
     chaos.heal()
     if rng.random() < 0.4:
         endure(world, chaos, rng)
@@ -72,6 +74,55 @@ def run_chaos(seed: int, faults_for: float) -> World:
                 node.start()
     settle(world)
     return world
+
+
+def _disturb(seconds: float, rng: random.Random, *sources: Chaos) -> None:
+    """Run the world of the first source for `seconds`, with random events from all sources."""
+    world = sources[0].world
+    end = world.now + seconds
+    while world.now < end:
+        world.run(world.now + rng.expovariate(25))
+        for chaos in sources:
+            chaos.event()
+
+
+def run_recovery(seed: int) -> World:
+    """Recover any one server of a cluster under faults, once or twice, while the other servers go on without it."""
+    rng = random.Random(seed * 15485863 + 5)
+    world = World(seed, rng.choice([3, 3, 5]), replace(TIMING, lease_reads=rng.random() < 0.3))
+    chaos = Chaos(world, rng, jumps=False)
+    chaos.upgrades = False
+    guests(world, chaos.operator, rng)
+    _disturb(rng.uniform(1.5, 4.0), rng, chaos)
+    for _ in range(rng.choice([1, 1, 2])):
+        survivor = rng.choice([node for node in chaos.world.nodes.values() if not node.lost and not node.rotten])
+        recovered = recover(survivor, rng)
+        if recovered is not None:
+            chaos = _rebuild(chaos, recovered, survivor.id, rng)
+    chaos.heal()
+    settle(chaos.world)
+    return chaos.world
+
+
+def _rebuild(old: Chaos, world: World, survivor: str, rng: random.Random) -> Chaos:
+    """Join servers under their old names to a recovered world, and let the old world reach it at some point."""
+    chaos = Chaos(world, rng, jumps=False)
+    chaos.upgrades, chaos.spares = False, list(old.spares)
+    border = Border(old.world, world, survivor, rng)
+    world.at(world.now + rng.uniform(0.0, 4.0), lambda: setattr(border, "open", True))
+    for name in rng.sample(sorted(world.nodes.keys() - {survivor}), 2):
+        _disturb(rng.uniform(0.2, 1.0), rng, chaos, old)
+        chaos.operator.rejoin(world.nodes[name], remove_first=False)
+    _disturb(2.0, rng, chaos, old)
+    border.open = True
+    for source in (old, chaos):
+        source.heal()
+    for _ in range(10):  # a fault may still be scheduled
+        world.run(world.now + 0.5)
+        if not border.unfenced():
+            border.close()
+            return chaos
+    raise Violation(f"liveness: {border.unfenced()} of the old cluster are not fenced")
 
 
 def settle(world: World) -> None:

@@ -18,6 +18,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from holdfast.consensus import types as t
+from holdfast.consensus.raft.pysyncobj_adapter import SUCCESS
 from holdfast.consensus.raft.quorum import majority
 from tests.sim.facts import Facts, Violation, change_fault
 
@@ -25,6 +26,13 @@ if TYPE_CHECKING:
     from tests.sim.node import Node
 
 _LATE = 0.05  # seconds by which a server may act later than its deadlines say: it takes a step every 10 ms
+
+
+def vouches(message: t.Message) -> bool:
+    """Return whether a message could help to elect a leader, commit an entry or confirm a read."""
+    if isinstance(message, t.ReadIndexReply):
+        return message.index > 0
+    return not isinstance(message, t.Removed | t.Pull | t.Chunk)
 
 
 class Witness:
@@ -57,6 +65,7 @@ class Witness:
         # The leader, the configuration and whether requests are served, as told to the layers above.
         self._shown: tuple[str | None, int, bool] = (None, 0, False)
         self.told = True  # the layers above have heard that something changed
+        self.fenced = False  # it has heard that the cluster was recovered without it
         self._wrap()
 
     # --- incoming and outgoing messages ---
@@ -144,6 +153,8 @@ class Witness:
         def answered(*answer: Any) -> None:
             if self.waiting.pop(number, None) is None:
                 raise Violation(f"{self.node.id} answers {what} twice")
+            if self.fenced and (answer == (True,) or answer[1:] == (SUCCESS,)):
+                raise Violation(f"{self.node.id} is fenced, and acknowledges {what}")
             done(*answer)
 
         return answered
@@ -153,6 +164,8 @@ class Witness:
         raft = self.raft
         if raft.leadership is not self._leading:
             self._begin()
+        if self.fenced and vouches(message):
+            raise Violation(f"{self.node.id} is fenced, and sends {type(message).__name__}")
         if isinstance(message, t.Append | t.Heartbeat | t.Install):
             self._sent.setdefault(message.seq, self.node.clock())
         elif isinstance(message, t.ReadIndexReply) and message.index:

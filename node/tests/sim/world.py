@@ -59,7 +59,7 @@ class World:
         self.now = 0.0
         self._events: list[tuple[float, int, Callable[[], None]]] = []
         self._order = itertools.count()
-        self._numbers = itertools.count(1)
+        self.numbers = itertools.count(1)
         self.checks = Checks()
         self.facts = self.checks.facts
         self.nodes: dict[str, Node] = {}
@@ -76,6 +76,7 @@ class World:
         self.holds: list[tuple[Rule, list[tuple[str, str, bytes]]]] = []  # messages that it keeps for later
         self.on_leader: Callable[[Node], None] = lambda _node: None
         self.on_stopped: Callable[[Node], None] = lambda _node: None  # called when a server stops by itself
+        self.on_send: Callable[[Node, str, Message], None] = lambda _source, _target, _message: None
         self.timing = replace(timing or TIMING)
         self._patience = patience  # the performance_multipliers that servers have
         self.removed: set[str] = set()
@@ -117,6 +118,7 @@ class World:
         """Send one message over the simulated network."""
         self.sent += 1
         self.nodes[source].promises.sent(target, message)
+        self.on_send(self.nodes[source], target, message)
         if target not in self.nodes or (source, target) in self.cuts or self.rng.random() < self.loss:
             return
         for rule, kept in self.holds:
@@ -214,7 +216,7 @@ class World:
         `value` is the padding or its length. If `check` is given, write only if the key has that value.
         """
         padding = self.rng.randbytes(value) if isinstance(value, int) else value
-        number = next(self._numbers)
+        number = next(self.numbers)
         command = bytes([REGULAR]) + msgpack.packb([key, number, check, padding])
         operation = self.checks.invoke(WRITE if check is None else CAS, key, number, check)
 
@@ -307,7 +309,7 @@ class World:
 
         Clients see this as a write to every key. `together()` is called right after the proposal, in the same step.
         """
-        number = next(self._numbers)
+        number = next(self.numbers)
         state = {f"r{self.rng.randint(0, 999)}": number for _ in range(self.rng.randint(1, 200))}
         state |= {key: number for key in KEYS if self.rng.random() < 0.5}
 

@@ -46,10 +46,11 @@ def test_a_message_of_a_later_version_is_told_apart_from_garbage() -> None:
 
 
 def test_hellos() -> None:
-    hello = Hello("n1", "cl", "a:1", "https://a:2", "9.9", LATER, seals=("static/a/1", "shamir"))
+    hello = Hello("n1", "cl", "a:1", "https://a:2", "9.9", LATER, seals=("static/a/1", "shamir"), term=7)
     packed = msgpack.unpackb(hello.pack())
     assert Hello.unpack(msgpack.packb([*packed, "more"])) == hello
     assert Hello.unpack(msgpack.packb(packed[:9])).seals == (), "an earlier version does not say it"
+    assert Hello.unpack(msgpack.packb(packed[:10])).term == 0, "nor this"
     with pytest.raises(codec.WireError, match="before the first release"):
         Hello.unpack(msgpack.packb([1, *packed[1:]]))
 

@@ -141,7 +141,7 @@ class Raft(StateFiles):
         Nothing more is acknowledged, not even what is already committed: the recovered cluster may not have it.
         """
         logger.error(
-            "the cluster was recovered from quorum loss without this server: wipe it and join it again",
+            "the cluster was recovered from quorum loss without this server: move its data aside and join it again",
             extra={"fields": {"peer": peer, "term": term}},
         )
         # Log the removal before the term. If a power loss kept only the term, this server would pass for a member of

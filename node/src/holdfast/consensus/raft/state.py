@@ -76,6 +76,8 @@ class RaftState(SyncObjAdapter):
         self.stopped = False
         # Whether this server is unsealed and so may campaign. The layers above set it.
         self.eligible = False
+        # The fingerprint of this server's key (`Member.key`), or "" if unknown. The layers above set it.
+        self.key = ""
         # Whether this server was removed from its cluster. Once True, it stays True, and it is stored in the WAL.
         self.removed = recovered.removed
         # The newest durable snapshot named in the WAL, or None. Its index only increases, and its file exists.

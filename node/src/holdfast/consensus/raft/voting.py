@@ -89,9 +89,13 @@ class Voting(RaftState):
         """Return whether this server is a voter, or was one before a change that is not known to be committed.
 
         A former voter may be the only server that has the change, and so the only one that can commit it (dissertation
-        §4.2.2).
+        §4.2.2). A wiped server that is catching up must not take the vote of an earlier holder of its ID for its own:
+        that one may have been the only voter.
         """
         history = self.history
+        own = history.latest.member(self.node_id)
+        if own is not None and own.key and self.key and own.key != self.key:
+            return False
         return self.node_id in history.latest.voters or (
             history.latest_index > self.commit and self.node_id in history.at(self.commit)[1].voters
         )

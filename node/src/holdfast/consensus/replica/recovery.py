@@ -77,5 +77,6 @@ def make_only_voter(disk: Disk, segment_size: int, address: str, key: str) -> No
     wal.entry(t.Entry(bytes([t.MEMBERSHIP]) + new.pack(), index, term))
     wal.commit(index)
     batch = wal.take()
-    batch.head.removed = False  # no record undoes a removal, but the header of a new segment replaces it
+    # The header of a new segment replaces what the old cluster has told this server.
+    batch.head.removed, batch.head.leader_commit = False, index
     wal.write_atomically(batch)

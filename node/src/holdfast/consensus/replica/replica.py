@@ -169,7 +169,7 @@ class Replica:
             self._addresses.advertise,
             self._addresses.api_addr,
             self._addresses.version,
-            life=clone_guard.INCARNATION,
+            life=clone_guard.PROCESS,
             answers=1,
             seals=self._addresses.seals,
         )
@@ -204,6 +204,7 @@ class Replica:
         )
         self.raft.has_space, self.raft.roomy = self.has_space.last, self._roomy
         self.raft.wall_clock = time.time
+        self.raft.key = credentials.key_fingerprint()
         self.machine.raft = self.raft
         self.driver = Driver(self.raft, self._after_step)
         self.machine.post = self.driver.post
@@ -465,7 +466,7 @@ class Replica:
         """
         if not await self.proposals.change(lambda old: membership.add(old, self._dated(old, member))):
             await self.read_barrier()  # nothing changed, but confirm that this server is still the leader
-        self.transport.drop(member.node_id)  # discard messages in flight from its previous incarnation
+        self.transport.drop(member.node_id)  # discard messages in flight from before it was wiped
         if self.raft.leadership is not None:
             self.raft.leadership.restart(member.node_id, clock.now())
 

@@ -4,8 +4,8 @@
 A server started from a copy of a data directory, such as a cloned machine or a backup, has the same ID and certificate
 as the original. It could vote a second time in a term and acknowledge entries that the original does not have.
 
-Each process therefore sends a random incarnation number (`life`) in its hello. While one incarnation is connected, any
-other is rejected. Servers also tell each other which incarnations they are connected to, because a restarted server may
+Each process therefore sends a random process number (`life`) in its hello. While one process is connected, any
+other is rejected. Servers also tell each other which processes they are connected to, because a restarted server may
 meet the copy first.
 """
 
@@ -20,13 +20,13 @@ from holdfast.consensus.transport.codec import MAX_NUMBER, WireError
 from holdfast.consensus.transport.peer_map import MAX_PEERS, unpack
 from holdfast.eventloop import clock
 
-INCARNATION = secrets.randbelow(MAX_NUMBER) + 1  # this process's incarnation; 0 stands for a version that sends none
+PROCESS = secrets.randbelow(MAX_NUMBER) + 1  # this process's number; 0 stands for a version that sends none
 REPORT_TTL_S = 2.5  # seconds until a peer's report expires; members send one every second
 
-Incarnations = Mapping[str, tuple[int, float]]  # node_id -> (incarnation, seconds connected)
+Processes = Mapping[str, tuple[int, float]]  # node_id -> (process number, seconds connected)
 
 
-def pack(met: Incarnations) -> bytes:
+def pack(met: Processes) -> bytes:
     """Encode the report (a LIVES frame) of which process of each peer this server is connected to, and for how long."""
     packed: bytes = msgpack.packb({name: [life, int(age * 1000)] for name, (life, age) in met.items()})
     return packed
@@ -36,7 +36,7 @@ class CloneGuard:
     """A detector of two processes with the same node ID, based on the peers' reports of their connections."""
 
     def __init__(self) -> None:
-        self._told: dict[str, tuple[float, Incarnations]] = {}
+        self._told: dict[str, tuple[float, Processes]] = {}
 
     def heard(self, peer: str, payload: bytes) -> None:
         """Store a peer's report of which server processes it is connected to. Raises WireError if it is malformed."""
@@ -56,7 +56,7 @@ class CloneGuard:
     def other(self, name: str, life: int, age: float = 0.0) -> bool:
         """Return whether a peer reports a connection to a different process with the node ID `name`.
 
-        `life` is the incarnation number of the expected process. Only connections older than `age` seconds count.
+        `life` is the number of the expected process. Only connections older than `age` seconds count.
         """
         now = clock.now()
         return any(

@@ -14,6 +14,9 @@ import ssl
 from dataclasses import dataclass
 from pathlib import Path
 
+from cryptography import x509
+
+from holdfast.consensus.transport.hello import certificate_key_fingerprint
 from holdfast.consensus.types import WalError
 from holdfast.consensus.wal.repair_hints import repair_hint
 
@@ -40,6 +43,10 @@ class Credentials:
     certificate: Path
     key: Path
     addresses: dict[str, str]
+
+    def key_fingerprint(self) -> str:
+        """Return the fingerprint of this server's key. Raises OSError, or ValueError if the certificate is damaged."""
+        return certificate_key_fingerprint(x509.load_pem_x509_certificate(self.certificate.read_bytes()))
 
     def tls(self, server: bool) -> ssl.SSLContext:
         """Return a TLS 1.3 context that presents this server's certificate and requires one from the cluster's CA.

@@ -21,7 +21,7 @@ class Hello:
 
     - `format`: the highest data format that it can read.
     - `since`: its `Member.since`, as far as it knows.
-    - `life`: its incarnation number (consensus/transport/clone_guard.py).
+    - `life`: its process number (consensus/transport/clone_guard.py).
     - `answers`: 1 if, as leader, it accepts `ReadIndex` and small client requests. Older versions do not.
     - `seals`: the same as `ServerHealth.seals`.
     - `term`: a term of its incarnation (consensus/raft/incarnation.py), or 0 if it has none or is an older version.

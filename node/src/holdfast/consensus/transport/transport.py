@@ -238,11 +238,7 @@ class Transport:
         payload: bytes = msgpack.packb(sorted(self._connections))
         places: bytes = msgpack.packb({peer: self.peers[peer].address for peer in self._connections})
         met = clone_guard.pack(
-            {
-                peer: self._incarnation_of(peer)
-                for peer in self._connections
-                if self.peers[peer].life and self._heard(peer)
-            }
+            {peer: self._process_of(peer) for peer in self._connections if self.peers[peer].life and self._heard(peer)}
         )
         for connections in self._connections.values():
             if connections[0].backlog < _MAX_BACKLOG_BYTES:
@@ -323,10 +319,10 @@ class Transport:
         else:
             connection.log_unknown(f"frame of kind {kind}")
 
-    def _incarnation_of(self, peer: str) -> tuple[int, float]:
-        """Return a connected peer's incarnation number and how many seconds it has been connected."""
+    def _process_of(self, peer: str) -> tuple[int, float]:
+        """Return a connected peer's process number and how many seconds it has been connected."""
         life, now = self.peers[peer].life, asyncio.get_running_loop().time()
-        # Connections of a previous incarnation may still be closing.
+        # Connections of a previous process may still be closing.
         since = [c.since for c in self._connections[peer] if c.hello is not None and c.hello.life == life]
         return life, now - min(since, default=now)
 
@@ -352,7 +348,7 @@ class Transport:
         longer.
         """
         for peer, connections in list(self._connections.items()):
-            life, age = self._incarnation_of(peer)
+            life, age = self._process_of(peer)
             if life and self._lives.other(peer, life, age):
                 for connection in list(connections):
                     connection.refuse(f"another server has run as {peer} for longer: stop the copy")

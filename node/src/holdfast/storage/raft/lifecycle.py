@@ -136,7 +136,7 @@ class RaftLifecycle:
             raise StorageError(
                 f"{folder} is not a directory: restore the data directory as it was, or choose another path"
             )
-        if os.path.exists(folder / "peers.json"):
+        if await asyncio.to_thread(os.path.exists, folder / "peers.json"):
             log.warning(
                 "peers.json has no effect: to recover from quorum loss, stop the server and run "
                 "`holdfast operator raft recover`",

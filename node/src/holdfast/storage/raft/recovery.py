@@ -12,14 +12,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from cryptography import x509
-
 from holdfast.consensus import types as t
 from holdfast.consensus.raft import quorum
 from holdfast.consensus.replica import recovery
 from holdfast.consensus.replica.bootstrap import SEGMENT
 from holdfast.consensus.transport import credentials
-from holdfast.consensus.transport.hello import certificate_key_fingerprint
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.storage.directory import DataLock, InUse
 from holdfast.storage.types import StorageError
@@ -116,8 +113,8 @@ def _own_key(path: Path, node_id: str) -> str:
         raise StorageError(
             f"the data directory belongs to server {own.node_id}, not to {node_id}: set node_id to {own.node_id}"
         )
-    own.tls(server=True)
-    return certificate_key_fingerprint(x509.load_pem_x509_certificate(own.certificate.read_bytes()))
+    own.tls(server=True)  # raises if the certificate or key is missing or damaged
+    return own.key_fingerprint()
 
 
 def _check_quorum_lost(configuration: t.Configuration) -> None:
