@@ -37,7 +37,7 @@ def recover(paths: tuple[Path, ...], force: bool, ignore_quorum: bool) -> None:
     from holdfast.storage.types import StorageError
 
     try:
-        config = load_config(paths)
+        config = load_config(paths, seals=False)
         storage = config.storage
         if not isinstance(storage, RaftConfig):
             raise click.ClickException(

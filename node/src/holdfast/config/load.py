@@ -23,9 +23,12 @@ _SINGLE_BLOCKS = (
 )  # For these blocks, the last file replaces the earlier ones.
 
 
-def load_config(paths: Path | Sequence[Path], environ: Mapping[str, str] | None = None) -> Config:
+def load_config(
+    paths: Path | Sequence[Path], environ: Mapping[str, str] | None = None, *, seals: bool = True
+) -> Config:
     """Read, parse and validate files or directories, without changing anything.
 
+    With `seals` False, the seal blocks are skipped, for commands that run without the service's secrets.
     Raise ConfigError with a one-sentence message.
     """
     environ = os.environ if environ is None else environ
@@ -33,6 +36,8 @@ def load_config(paths: Path | Sequence[Path], environ: Mapping[str, str] | None 
     raw = _read(given[0])
     for further in given[1:]:
         merge(raw, _read(further), _SINGLE_BLOCKS)
+    if not seals:
+        raw.pop("seal", None)
     return validate(build(raw, environ), ", ".join(str(path) for path in given))
 
 

@@ -183,6 +183,13 @@ def test_ha_storage_is_refused(server: Stopped, tmp_path: Path) -> None:
     server.refuses("no ha_storage")
 
 
+def test_the_secrets_of_the_seal_are_not_needed(server: Stopped) -> None:
+    server.log(server.configuration)
+    seal = {"static": {"current_key_id": "a", "current_key": "env://ONLY_THE_SERVICE_HAS_IT"}}
+    server.configure(storage={"raft": {"path": str(server.data)}}, seal=seal)
+    assert server.recover()["recovered"]
+
+
 def test_a_missing_directory_is_not_created(server: Stopped) -> None:
     shutil.rmtree(server.data)
     server.refuses("holds no data")
