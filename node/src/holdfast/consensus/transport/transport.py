@@ -71,13 +71,13 @@ class Transport:
         receive: Callable[[str, Message], None],
         connected: Callable[[str], None],
         lost: Callable[[str], None],
-        refusal: Callable[[str, str, int], Refusal | None],
+        refusal: Callable[[str, str, int, int], Refusal | None],
     ) -> None:
         """Create the transport without opening any connection.
 
-        `refusal(peer, key, since)` returns the reason to reject a peer, or None to accept it. `key` is the fingerprint
-        of the peer's certificate key, or "" to check only the name. `since` comes from the peer's hello and is 0 until
-        that arrives.
+        `refusal(peer, key, since, term)` returns the reason to reject a peer, or None to accept it. `key` is the
+        fingerprint of the peer's certificate key, or "" to check only the name. `since` and `term` come from the peer's
+        hello and are 0 until that arrives.
         """
         self.hello = hello
         self._server_context, self._client_context = contexts
@@ -201,7 +201,7 @@ class Transport:
         transport.close()
         if names != [peer]:
             return f"a different server ({', '.join(names) or 'unnamed'}) is at that address"
-        refused = self._refusal(peer, key, 0)
+        refused = self._refusal(peer, key, 0, 0)
         return refused[0] if refused else ""
 
     def _member_addresses(self) -> set[str]:
@@ -218,11 +218,11 @@ class Transport:
         out = {
             peer
             for peer in (*self._connections, *(self.streams.peers() if self.streams else ()))
-            if self._refusal(peer, "", 0)
+            if self._recheck(peer)
         }
         for connection in [c for many in self._connections.values() for c in many]:
             if connection.peer in self._out & out:
-                connection.refuse(*(self._refusal(connection.peer, "", 0) or ("",)))
+                connection.refuse(*(self._recheck(connection.peer) or ("",)))
             else:
                 connection.close_if_stale(now)
         for peer in self._out & out:
@@ -230,15 +230,15 @@ class Transport:
                 self.streams.drop(peer)
         self._out = out
 
+    def _recheck(self, peer: str) -> Refusal | None:
+        """Return the reason to reject a peer that was accepted earlier, or None."""
+        return self._refusal(peer, "", 0, self.peers[peer].term if peer in self._connections else 0)
+
     def _say_links(self) -> None:
         payload: bytes = msgpack.packb(sorted(self._connections))
         places: bytes = msgpack.packb({peer: self.peers[peer].address for peer in self._connections})
         met = clone_guard.pack(
-            {
-                peer: self._incarnation_of(peer)
-                for peer in self._connections
-                if self.peers[peer].life and self._heard(peer)
-            }
+            {peer: self._process_of(peer) for peer in self._connections if self.peers[peer].life and self._heard(peer)}
         )
         for connections in self._connections.values():
             if connections[0].backlog < _MAX_BACKLOG_BYTES:
@@ -285,7 +285,7 @@ class Transport:
             hello = Hello.unpack(payload)
             hello.check(connection.peer, self.hello.cluster_id)
             self._pending.discard(connection)
-            refused = self._refusal(connection.peer, connection.key, hello.since) or self._reject_clone(
+            refused = self._refusal(connection.peer, connection.key, hello.since, hello.term) or self._reject_clone(
                 connection.peer, hello
             )
             if refused is not None:
@@ -327,10 +327,10 @@ class Transport:
         else:
             connection.log_unknown(f"frame of kind {kind}")
 
-    def _incarnation_of(self, peer: str) -> tuple[int, float]:
-        """Return a connected peer's incarnation number and how many seconds it has been connected."""
+    def _process_of(self, peer: str) -> tuple[int, float]:
+        """Return a connected peer's process number and how many seconds it has been connected."""
         life, now = self.peers[peer].life, asyncio.get_running_loop().time()
-        # Connections of a previous incarnation may still be closing.
+        # Connections of a previous process may still be closing.
         since = [c.since for c in self._connections[peer] if c.hello is not None and c.hello.life == life]
         return life, now - min(since, default=now)
 
@@ -359,7 +359,7 @@ class Transport:
         longer.
         """
         for peer, connections in list(self._connections.items()):
-            life, age = self._incarnation_of(peer)
+            life, age = self._process_of(peer)
             if life and self._lives.other(peer, life, age):
                 for connection in list(connections):
                     connection.refuse(f"another server has run as {peer} for longer: stop the copy")
@@ -446,7 +446,7 @@ class Transport:
             if not known:
                 raise OSError(f"the cluster address of server {peer} is not known")
             transport = await self._connect(lambda: protocol, known)
-            refused = self._refusal(peer, peer_key_fingerprint(transport), 0)
+            refused = self._refusal(peer, peer_key_fingerprint(transport), 0, 0)
             if refused:
                 transport.close()
                 raise OSError(f"rejected the peer at {known}: {refused[0]}")
