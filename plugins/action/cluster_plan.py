@@ -29,7 +29,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
 
-PLANNING_STEPS = ("read", "plan")  # These steps return a new plan. The other steps use the existing one.
+PLANNING_STEPS = ("read", "plan", "verify")  # These steps return a new plan. The other steps use the existing one.
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -76,7 +76,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
         # The previous play has validated the run, and the files that it checked may have changed since.
-        validated = name == "plan" and earlier.get("playbook") == plan.playbook
+        validated = name != "read" and earlier.get("playbook") == plan.playbook
         if name in PLANNING_STEPS and not validated and (fault := first_error(plan)):
             raise RaftError(fault)
 

@@ -91,7 +91,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=given)
         digest = _digest(arguments)
         seen = options["seen"] or {}
-        if seen.get("digest") == digest and not seen.get("planned") and not seen.get("restart") and options["state"] == "present":
+        settled = seen.get("running") and not seen.get("planned") and not seen.get("restart")
+        if seen.get("digest") == digest and settled and options["state"] == "present":
             return {**seen, "changed": False, "done": []}
         done = self._call(arguments, task_vars)
         if "archive_for" in done:

@@ -28,10 +28,11 @@ options:
     description:
       - V(read) reads the inventory and the variables, and contacts no server.
       - V(plan) also queries the servers.
+      - V(verify) compares the cluster with the plan in the middle of a run, and returns the plan for the rest.
       - V(end) plans the remaining work after the changes were made.
       - V(show) reads the state of the cluster, and summarizes it with the next commands to run.
     type: str
-    choices: [read, plan, end, show]
+    choices: [read, plan, verify, end, show]
     default: read
   result:
     description: With O(step=end), the registered result of the task that made the changes.
@@ -147,7 +148,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 SPEC = {
     "playbook": {"type": "str"},
-    "step": {"type": "str", "choices": ["read", "plan", "end", "show"], "default": "read"},
+    "step": {"type": "str", "choices": ["read", "plan", "verify", "end", "show"], "default": "read"},
     "result": {"type": "dict", "default": {}},
 }
 

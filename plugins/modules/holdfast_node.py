@@ -29,6 +29,7 @@ options:
   state:
     description:
       - V(present) installs, configures and starts the node.
+      - V(configured) is like V(present), but does not start a stopped node.
       - V(planned) changes nothing. RV(planned) lists what V(present) would do.
       - V(restarted) is like V(present), but also restarts a running node. Make sure first that the cluster keeps its quorum without the
         node.
@@ -36,7 +37,7 @@ options:
       - V(absent) stops the node and removes its configuration, data and logs. Removing the last instance on a host also removes the
         installed versions and the account.
     type: str
-    choices: [present, planned, restarted, previous, absent]
+    choices: [present, configured, planned, restarted, previous, absent]
     default: present
   restart:
     description: Whether V(present) restarts a node that is running an outdated configuration or version.
@@ -466,7 +467,7 @@ JOIN = {
     **{f"{name}_file": {"type": "path", "no_log": False} for name in ("leader_ca_cert", "leader_client_cert", "leader_client_key")},
 }
 SPEC = {
-    "state": text("present", "present", "planned", "restarted", "previous", "absent"),
+    "state": text("present", "present", "configured", "planned", "restarted", "previous", "absent"),
     "restart": SWITCH,
     "way_back": {"type": "bool", "default": True, "aliases": ["rollback"]},
     "seen": {"type": "dict"},
@@ -523,7 +524,9 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     else:
         if not module.params["_given"]:
             raise RaftError("this module needs its action plugin: call it as holdfast.raft.holdfast_node")
-        found = node.present(switch=module.params["restart"] or state == "restarted", always=state == "restarted")
+        found = node.present(
+            switch=module.params["restart"] or state == "restarted", always=state == "restarted", starts=state != "configured"
+        )
     done = node.changes.done
     if state == "planned":
         return {"changed": False, "planned": done, "done": [], **found}
@@ -531,7 +534,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def main() -> None:
-    needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "planned", "restarted")]
+    needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "configured", "planned", "restarted")]
     module = AnsibleModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
     try:
         tidy(module.params)

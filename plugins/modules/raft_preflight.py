@@ -105,6 +105,11 @@ options:
     elements: str
     default: []
     version_added: 0.2.0
+  recovery:
+    description: Set this if the run recovers from quorum loss. It then needs the keys and a token in any case, but no leader.
+    type: bool
+    default: false
+    version_added: 0.3.0
   force_seal:
     description: Allow a seal change that looks wrong, unless the cluster itself confirms that it is wrong.
     type: bool
@@ -362,6 +367,8 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     waiting: tuple[preflight_checks.Host, ...] = ()
     if not params["restart"]:
         work, waiting = dataclasses.replace(work, restarting=()), work.restarting
+    if params["recovery"]:
+        work = preflight_checks.work_of_recovery(work, hosts, () if params["installs"] else nodes.values())
     keys = _keys(module)
     reason = keys.problem or preflight_checks.shares_problem(work, keys.shares, _key_source(module))
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
@@ -378,7 +385,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
                 observed = _observe_cluster(hosts, settings, patient=bool(work.restarting and not work.sealed))
             except Forbidden as exc:
                 problem = f"{exc}{_module.from_environment(module)}"
-        if work.restarting or work.joining:
+        if work.restarting or work.joining or params["recovery"]:
             preflight_checks.check_token(
                 work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_key_source(module)}")
             )
@@ -394,7 +401,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
             preflight_checks.check_audit(Cluster([host.url for host in hosts], settings).leader())
         if params["audit_devices"] and not audited and observed.view is not None and (work.restarting or work.joining or waiting):
             _check_audit_devices(module, Cluster([host.url for host in hosts], settings).leader())
-        if not blind:
+        if not blind and not params["recovery"]:
             if params["installs"]:
                 preflight_checks.check_identities(hosts, nodes, observed)
             else:
@@ -589,6 +596,7 @@ def main() -> None:
             "older_certificates": {"type": "bool", "default": False},
             "pki": {"type": "dict"},
             "force_seal": {"type": "bool", "default": False},
+            "recovery": {"type": "bool", "default": False},
             "new_ca": {"type": "bool", "default": False},
             "restart": {"type": "bool", "default": True},
             "installs": {"type": "bool", "default": True},

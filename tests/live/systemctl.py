@@ -65,6 +65,8 @@ elif verb == "is-enabled":
     sys.exit(disabled.exists())
 elif verb == "disable":
     disabled.touch()
+elif verb == "enable":
+    disabled.unlink(missing_ok=True)
 elif verb == "reload":
     os.kill(running() or sys.exit("it is not running"), signal.SIGHUP)
 elif verb in ("start", "stop", "restart"):

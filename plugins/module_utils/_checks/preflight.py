@@ -123,6 +123,17 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
     return Work(True, tuple(restarting), tuple(sealed), tuple(joining), tuple(fresh), threshold, unformed)
 
 
+def work_of_recovery(work: Work, hosts: t.Sequence[Host], unmanaged: t.Iterable[Node]) -> Work:
+    """Return the work of a quorum recovery, in which every server is restarted.
+
+    Raises Refused if the certificate of an `unmanaged` server is not trusted, because the run cannot replace it.
+    """
+    if untrusted := [node.error for node in unmanaged if node.untrusted]:
+        raise Refused(f"{'; '.join(untrusted)}; {UNCHANGED}. The recovery needs the API, so correct that first")
+    sealed, joining = (tuple(host for host in hosts if host.state == has_data) for has_data in (True, False))
+    return Work(True, sealed=sealed, joining=joining, threshold=work.threshold)
+
+
 def seal_type(nodes: t.Iterable[Node]) -> str:
     """Return the seal type that all reachable servers report. Return "" if they differ, none responds or a migration is pending."""
     types = {"" if node.migrates else node.seal_type for node in nodes if node.reachable and node.initialized}

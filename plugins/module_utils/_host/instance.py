@@ -85,10 +85,11 @@ class Node:
             "log_command": self._service.log_command,
         }
 
-    def present(self, switch: bool, always: bool = False) -> Result:
+    def present(self, switch: bool, always: bool = False, starts: bool = True) -> Result:
         """Install, configure and start the node.
 
-        With `switch`, an outdated node is restarted. With `always`, any running node is restarted.
+        With `switch`, an outdated node is restarted. With `always`, any running node is restarted. Without `starts`, a stopped node stays
+        stopped.
 
         Raises ArchiveNeeded before anything is installed, and RaftError.
         """
@@ -118,7 +119,7 @@ class Node:
                 self.changes.preview(lambda: self._write(texts))
             else:
                 self._write(texts)
-            if not found["running"] or not self._service.settled():
+            if starts and (not found["running"] or not self._service.settled()):
                 self.changes.do("start", lambda: self._service.start(start))
         if found["running"] and not restarted and "reload" not in self.changes.done and self._serves_old_certificate():
             self.changes.do("reload", self._service.reload)

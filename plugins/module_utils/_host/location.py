@@ -35,6 +35,7 @@ class Installation:
     - `configuration_files`: the files that it reads its configuration from.
     - `data_dir`: the `path` of its Raft storage, or "" if that is unknown.
     - `commands`: the shell commands that `stop` it, `reload` it and show its `log`.
+    - `program`: its executable.
     """
 
     service: Service
@@ -42,11 +43,34 @@ class Installation:
     configuration_files: tuple[str, ...]
     data_dir: str
     commands: t.Mapping[str, str]
+    program: str
+
+    def setting(self, name: str) -> str:
+        """Return the first string setting with this name in the configuration, or ""."""
+        return string_setting(_configuration(self.configuration_files), name)
+
+    @property
+    def configured_data_dir(self) -> str:
+        """Return the `path` of the Raft storage if it is absolute, even if that directory is missing. Otherwise return ""."""
+        found = storage_path(_configuration(self.configuration_files))
+        return found.rstrip("/") if os.path.isabs(found) else ""
+
+    @property
+    def has_auto_unseal(self) -> bool:
+        """Return whether the configuration has a seal, other than Shamir, that is not disabled."""
+        seals = re.findall(r'\bseal"?[\s:={\[]*"?(\w+)"?[\s:=\[]*\{([^}]*)', _configuration(self.configuration_files))
+        return any(kind != "shamir" and not re.search(r'\bdisabled"?\s*[=:]\s*"?[tT1]', body) for kind, body in seals)
 
     @property
     def certificate_file(self) -> str:
         """Return the certificate file of the first TLS listener, or ""."""
         return string_setting(_configuration(self.configuration_files), "tls_cert_file")
+
+    @property
+    def node_id(self) -> str:
+        """Return the node ID from the configuration or, if the server has generated one, from its data directory."""
+        generated = text_of(f"{self.data_dir}/node-id").strip() if self.data_dir else ""
+        return string_setting(_configuration(self.configuration_files), "node_id") or generated
 
 
 def locate(module: AnsibleModule) -> Installation:
@@ -59,12 +83,13 @@ def _managed(module: AnsibleModule, location: config.Options) -> Installation:
     product = kind_here(location)
     options = config.named(location, product)
     paths, prefix, manager = config.InstancePaths.of(options, product), options["prefix"].rstrip("/"), options["service_manager"]
+    program = f"{prefix}/current/bin/{product.program}"
     if manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system")):
-        return Installation(Systemd(module, paths), paths.unit, (paths.configuration,), paths.data, _systemd_commands(paths.unit))
+        return Installation(Systemd(module, paths), paths.unit, (paths.configuration,), paths.data, _systemd_commands(paths.unit), program)
     service = Process(module, paths, prefix)
     supervisor = [sys.executable, "-I", f"{prefix}/current/libexec/supervise.py"]
     commands = {verb: shlex.join([*supervisor, verb, "--run", paths.run]) for verb in ("stop", "reload")}
-    return Installation(service, "", (paths.configuration,), paths.data, {**commands, "log": service.log_command})
+    return Installation(service, "", (paths.configuration,), paths.data, {**commands, "log": service.log_command}, program)
 
 
 def _unmanaged(module: AnsibleModule, location: config.Options) -> Installation:
@@ -74,7 +99,8 @@ def _unmanaged(module: AnsibleModule, location: config.Options) -> Installation:
     found = storage_path(_configuration(files))
     data_dir = location.get("storage_path") or (found if os.path.isabs(found) and os.path.isdir(found) else "")
     paths = config.InstancePaths(config="", data=data_dir, run="", log="", unit=unit)
-    return Installation(Systemd(module, paths), unit, files, data_dir.rstrip("/"), _systemd_commands(unit))
+    program = "".join(re.findall(r"\bpath=(\S+)", str(command))[:1])
+    return Installation(Systemd(module, paths), unit, files, data_dir.rstrip("/"), _systemd_commands(unit), program)
 
 
 def _systemd_commands(unit: str) -> dict[str, str]:

@@ -171,7 +171,9 @@ SETTINGS = {
     "holdfast_postgresql_table": Setting("str", "The table that holds the data.", default="openbao_kv_store"),
     # Restarts
     "holdfast_restart": Setting("bool", "Restart servers that run with an older configuration or version.", BUILD, "true"),
-    "holdfast_leave_sealed": Setting("bool", "Never unseal a server. The key holders do that.", f"{CHANGE}, restore", "false"),
+    "holdfast_leave_sealed": Setting(
+        "bool", "Never unseal a server. The key holders do that.", f"{CHANGE}, restore, recover_quorum", "false"
+    ),
     "holdfast_partial": Setting(
         "bool", "Submit the unseal keys even if they are too few. Other key holders add theirs.", "unseal", "false"
     ),
@@ -184,7 +186,7 @@ SETTINGS = {
     "holdfast_remove": Setting(
         "list",
         "The hosts to remove. Without it, shrink removes the members that the group no longer names. build leaves them alone.",
-        "shrink, build",
+        "shrink, build, recover_quorum",
     ),
     "holdfast_wipe": Setting("bool", "Stop and wipe the servers that left.", "shrink", "true"),
     "holdfast_force": Setting(
@@ -194,6 +196,13 @@ SETTINGS = {
         "build: accept external certificates that are older than the installed ones, and a changed seal that cannot be verified. "
         "rekey: cancel another rekey that is in progress. rolling_restart: restart servers whose seal does not work.",
         "shrink, restore, snapshot, rotate_certificates, build, rekey, rolling_restart",
+        "false",
+    ),
+    # Quorum loss
+    "holdfast_recover_despite_quorum": Setting(
+        "bool",
+        "Recover although a quorum of the voters has data. Use it if they cannot elect a leader because their addresses have changed.",
+        "recover_quorum",
         "false",
     ),
     # Snapshots
@@ -216,7 +225,9 @@ SETTINGS = {
     "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore", "600"),
     "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
     # General
-    "holdfast_confirm": Setting("str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission"),
+    "holdfast_confirm": Setting(
+        "str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission, recover_quorum"
+    ),
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal.", "clean"),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", "status", "true"),
@@ -252,8 +263,14 @@ LOCATION_VARIABLES = tuple(
     for name, setting in SETTINGS.items()
     if setting.playbooks == "all" and name not in ("holdfast_token", "holdfast_wait_timeout") and not name.endswith("_url")
 )
-# The playbooks that each playbook imports.
-INCLUDED = {"grow": ("build",), "rotate_certificates": ("build",), "upgrade": ("build", "snapshot"), "decommission": ("snapshot", "clean")}
+# The playbooks that each playbook imports, or whose tasks it shares.
+INCLUDED = {
+    "grow": ("build",),
+    "rotate_certificates": ("build",),
+    "upgrade": ("build", "snapshot"),
+    "decommission": ("snapshot", "clean"),
+    "recover_quorum": ("build", "snapshot"),
+}
 ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
 PLAIN = (str, int, float, list, dict)
 TYPO_SIMILARITY = 0.88  # The similarity to a known name above which an unknown name counts as a typo.

@@ -113,6 +113,16 @@ class PlanResult(t.TypedDict, total=False):
     keeps: bool  # The stored keys may belong to another cluster.
     owners: list[str]  # the API addresses that are recorded beside the key file
 
+    # recover_quorum
+    stage: str  # see Decision in recovery.py
+    survivor: Options  # its node_id and cluster address, and the node IDs of the absent members
+    survivors: list[str]  # the lines of the table
+    stopping: list[str]
+    recovering: list[str]  # the survivor, unless an earlier run has recovered it
+    emptied: list[str]
+    starting: list[str]
+    recovery_warnings: list[str]
+
     # snapshot and restore
     snapshot_file: str
     older: Retention

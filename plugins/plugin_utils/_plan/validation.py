@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 Rule = t.Callable[[Plan], str]
-SUPPORT_UNMANAGED = ("rolling_restart", "shrink")  # The playbooks among those checked that also work on unmanaged servers.
+SUPPORT_UNMANAGED = ("rolling_restart", "shrink", "recover_quorum")  # Of the playbooks checked, these also work on unmanaged servers.
 
 
 def check_managed_servers(plan: Plan) -> str:
@@ -233,6 +233,46 @@ def check_snapshot_directory(plan: Plan) -> str:
     )
 
 
+def check_raft_storage(plan: Plan) -> str:
+    """Refuse to recover a cluster whose data is in a database. Its Raft log only serves to elect the active server."""
+    if not plan.in_database:
+        return ""
+    return (
+        f"The data of the cluster {plan.name} is in PostgreSQL, so no server's log has to be recovered. Nothing was changed. Form a new "
+        "cluster on the same database; see With PostgreSQL in docs/quorum-loss.md"
+    )
+
+
+def check_recovery_confirmation(plan: Plan) -> str:
+    """Refuse a recovery unless holdfast_confirm is the cluster's name. Check mode needs no confirmation, but refuses a wrong one."""
+    confirmed = plan.variables.text("holdfast_confirm")
+    if confirmed == plan.name or (plan.check_mode and not confirmed):
+        return ""
+    return (
+        f"Writes that only the lost servers of the cluster {plan.name} have would be gone for good; nothing was changed. Run this with "
+        f"--check to see the survivors. To confirm, set holdfast_confirm={plan.name}"
+    )
+
+
+def check_recovery_covers_all(plan: Plan) -> str:
+    """Refuse a recovery with --limit. A skipped server could have the newest writes, or bring the old cluster back."""
+    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
+    if not left_out:
+        return ""
+    return (
+        f"A recovery must compare all servers, and the play leaves out {', '.join(left_out)}; nothing was changed. Run it without --limit, "
+        "and name the lost hosts in holdfast_remove"
+    )
+
+
+def check_snapshot_storage(plan: Plan) -> str:
+    """Refuse a run whose final snapshot would be lost with the job's container."""
+    if plan.variables.flag("holdfast_allow_ephemeral"):
+        return ""
+    fault = _ephemeral.fault(snapshot_given(plan) or plan.paths.snapshots)
+    return f"{fault}. Nothing was changed" if fault else ""
+
+
 def snapshot_given(plan: Plan) -> str:
     """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
     return plan.variables.path("holdfast_snapshot_file")
@@ -253,6 +293,17 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "rolling_restart": (*BUILD, check_hook_files),
     "rekey": (check_seal_key_rotation,),
     "shrink": (check_managed_servers, check_removed_hosts, check_removed_hosts_cluster),
+    "recover_quorum": (
+        check_managed_servers,
+        check_raft_storage,
+        check_removed_hosts,
+        check_removed_hosts_cluster,
+        check_recovery_covers_all,
+        check_recovery_confirmation,
+        check_unique_settings,
+        check_ca_is_present,
+        check_snapshot_storage,
+    ),
     "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption),
     "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
     "decommission": (check_managed_servers, check_decommission_confirmation, check_snapshot_directory, check_old_keys_directory),

@@ -10,7 +10,16 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, restore, show, shrink, snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
+    build,
+    clean,
+    recover_quorum,
+    rekey,
+    restore,
+    show,
+    shrink,
+    snapshot,
+)
 
 Step = t.Callable[[Plan, RunModule, PlanResult], t.Mapping[str, t.Any]]
 STEPS: dict[tuple[str, str], Step] = {
@@ -31,6 +40,9 @@ STEPS: dict[tuple[str, str], Step] = {
     ("rekey", "read"): rekey.hosts,
     ("rekey", "plan"): rekey.rekey,
     ("rekey", "end"): rekey.outcome,
+    ("recover_quorum", "read"): recover_quorum.all_hosts,
+    ("recover_quorum", "plan"): recover_quorum.recover,
+    ("recover_quorum", "verify"): recover_quorum.verify,
 }
 
 

@@ -102,6 +102,16 @@ def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResu
     return {"versions": run_module("raft_info", token="", token_file="", token_command=[])["nodes"]}
 
 
+def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
+    """Raise RaftError unless this controller can start, unseal and join `hosts` after quorum loss. Return the plan for the certificates.
+
+    `keyless` is true if the run needs no unseal keys.
+    """
+    pki = _pki(plan) if not plan.service and plan.paths.certificates.kept else {}
+    options = {**_options(plan), "leave_sealed": keyless, "installs": not plan.service, "pki": pki or None, "ca_key": _ca_key(plan)}
+    return {"pki": pki, "certificates_due": run_module("raft_preflight", **options, hosts=hosts, recovery=True)["certificates_due"]}
+
+
 def _survey(plan: Plan) -> list[Options]:
     return [preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()]
 

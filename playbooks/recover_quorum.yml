@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Recovers a cluster that has lost its quorum for good. The server with the most up-to-date log becomes the only voter, and the others join
+# it again. Hosts that cannot be reached must be named in holdfast_remove. Every server's old data stays in a folder before-recovery-TIME
+# in its data directory.
+#
+# With --check, it only shows each server's log and which one it would keep. An interrupted run can be repeated.
+- name: Check the recovery
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Read and validate the inventory
+      holdfast.raft.cluster_plan:
+        playbook: recover_quorum
+      register: holdfast_plan
+      run_once: true
+
+# From here on no other run on this machine changes the cluster.
+- name: Read the servers' logs
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}"
+  strategy: linear
+  gather_facts: false
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Read the Raft log from the disk
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+      register: _hf_data
+      become: "{{ _hf_become }}"
+      ignore_unreachable: true
+      failed_when: false  # The plan reports errors, and stops the run for all hosts.
+
+- name: Make one server the only voter
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Inspect the managed hosts
+      ansible.builtin.import_role:
+        name: holdfast.raft.holdfast_node
+        rolespec_validate: false
+      vars:
+        holdfast_node_state: planned
+      when:
+        - inventory_hostname in holdfast_plan.ours
+        - _hf_data is not unreachable
+
+    - name: Plan and check the recovery
+      holdfast.raft.cluster_plan: &plan
+        playbook: recover_quorum
+        step: plan
+      register: holdfast_plan
+      run_once: true
+
+    - name: Keep the CA and the certificates for the recovered cluster
+      holdfast.raft.on_controller:
+        pki: "{{ holdfast_plan.pki }}"
+      run_once: true
+      when:
+        - holdfast_plan.starting | length > 0
+        - holdfast_plan.certificates_due
+
+    - name: Stop and disable the servers
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        state: stopped
+      register: _hf_stopped
+      become: "{{ _hf_become }}"
+      when: inventory_hostname in holdfast_plan.stopping
+
+    - name: Choose the survivor from the final logs
+      holdfast.raft.cluster_plan: *plan
+      register: holdfast_plan
+      run_once: true
+
+    - name: Show the survivors
+      ansible.builtin.debug:
+        msg: "{{ holdfast_plan.survivors }}"
+      changed_when: ansible_check_mode and holdfast_plan.stage != 'finished'
+      run_once: true
+
+    # The playbook snapshot replaces holdfast_plan with its own.
+    - name: Keep the plan of the recovery
+      ansible.builtin.set_fact:
+        _hf_recovery: "{{ holdfast_plan }}"
+      run_once: true
+
+    # An older holdfast lacks the recovery command, and that command takes the server's address from the configuration.
+    - name: Install and configure the managed servers
+      ansible.builtin.include_role:
+        name: holdfast.raft.holdfast_node
+        rolespec_validate: false
+      vars:
+        holdfast_node_state: configured
+      when:
+        - inventory_hostname in holdfast_plan.ours
+        - inventory_hostname in holdfast_plan.stopping
+
+    - name: Copy the survivor's data
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        state: copied
+      become: "{{ _hf_become }}"
+      when: inventory_hostname in holdfast_plan.recovering
+
+    # This comes before the recovery, so that no reachable server can bring the old cluster back afterwards.
+    - name: Move the data of the other servers aside
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        state: moved
+      become: "{{ _hf_become }}"
+      when: inventory_hostname in holdfast_plan.emptied
+
+    - name: Make the survivor the only voter
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        state: recovered
+        node_id: "{{ holdfast_plan.survivor.node_id }}"
+        address: "{{ holdfast_plan.survivor.address }}"
+        absent: "{{ holdfast_plan.survivor.absent }}"
+        ignore_quorum: "{{ holdfast_recover_despite_quorum | default('') | holdfast.raft.flag(false) }}"
+      become: "{{ _hf_become }}"
+      when: inventory_hostname in holdfast_plan.recovering
+
+- name: Start, unseal and join the servers
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='starting') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Start the managed servers
+      ansible.builtin.import_role:
+        name: holdfast.raft.holdfast_node
+        rolespec_validate: false
+      vars:
+        holdfast_node_restart: false
+      when: not holdfast_plan.service
+
+    - name: Start the unmanaged servers
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        state: started
+      register: _hf_started
+      become: "{{ _hf_become }}"
+      when: holdfast_plan.service | length > 0
+
+    - name: Unseal the servers that have data
+      holdfast.raft.raft_unseal:
+        url: "{{ holdfast_plan.asked }}"
+        recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
+        ignore: [uninitialized]
+        wait_timeout: "{{ _hf_wait_timeout }}"
+      run_once: true
+      when: not holdfast_plan.leave_sealed
+
+    - name: Compare the membership with the plan
+      holdfast.raft.cluster_plan: &verify
+        playbook: recover_quorum
+        step: verify
+      register: holdfast_plan
+      run_once: true
+
+    - name: Join the other servers
+      ansible.builtin.import_tasks: tasks/join.yml
+      vars:
+        _hf_leader_url: "{{ holdfast_plan.first }}"
+
+    - name: Check that every server is a member
+      holdfast.raft.cluster_plan: *verify
+      run_once: true
+
+- name: Save a snapshot of the recovered cluster
+  ansible.builtin.import_playbook: snapshot.yml
+  when: _hf_recovery.starting | length > 0
+
+- name: Finish the recovery
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Return to the plan of the recovery
+      ansible.builtin.set_fact:
+        holdfast_plan: "{{ _hf_recovery }}"
+      run_once: true
+
+    - name: Record that the recovery is finished
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        state: finished
+      become: "{{ _hf_become }}"
+      when: inventory_hostname in holdfast_plan.starting
+
+    - name: Name the hosts that must be wiped
+      ansible.builtin.debug:
+        msg: "{{ holdfast_plan.recovery_warnings }}"
+      run_once: true
+      when:
+        - not ansible_check_mode
+        - holdfast_plan.recovery_warnings | length > 0
+
+    - name: Show the recovered cluster
+      ansible.builtin.import_tasks: tasks/show.yml
+      when: not ansible_check_mode

@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Joins the hosts in the plan's `joining` to the server at _hf_leader_url, and waits until the plan's voters vote.
+- name: Let every server join
+  holdfast.raft.raft_join:
+    url: "{{ _hf_me.url }}"
+    node_id: "{{ _hf_me.node_id }}"
+    non_voter: "{{ _hf_me.non_voter }}"
+    leader_api_addr: "{{ _hf_leader_url }}"
+    leader_ca_cert_file: "{{ holdfast_plan.api.ca_cert }}"
+    leader_tls_servername: "{{ holdfast_leader_tls_servername | default(omit, true) }}"
+    auto_join: "{{ holdfast_auto_join | default(omit, true) }}"
+    auto_join_scheme: "{{ holdfast_auto_join_scheme | default(omit, true) }}"
+    auto_join_port: "{{ holdfast_auto_join_port | default(omit, true) }}"
+    log_command: "{{ _holdfast_node_seen.log_command | default(omit) }}"
+    cluster_url: "{{ holdfast_plan.api.url }}"
+    shares_file: "{{ holdfast_plan.join_keys.shares_file }}"
+    shares_command: "{{ holdfast_plan.join_keys.shares_command }}"
+    wait_for: member
+    wait_timeout: "{{ _hf_wait_timeout }}"
+  throttle: 1
+  when: inventory_hostname in holdfast_plan.joining
+
+- name: Wait until all of them vote
+  holdfast.raft.raft_peer:
+    node_ids: "{{ holdfast_plan.voters }}"
+    wait_timeout: "{{ _hf_wait_timeout }}"
+  run_once: true
+  when:
+    - not ansible_check_mode
+    - holdfast_plan.voters | length > 0

@@ -1,0 +1,234 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A server's data directory during a quorum recovery.
+
+Old data goes into a folder `before-recovery-TIME` inside the directory, because the directory may be a mount point. That folder has a
+suffix until it is complete, so every operation can be interrupted and repeated. The survivor's folder also holds the record of the
+recovery, from which a later run learns that it must continue.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import glob
+import json
+import os
+import shutil
+import stat
+import tempfile
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import remove
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery import bolt, wal
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import RaftLog, Unreadable
+
+# Other files stay in place: the directory of an unmanaged server may also hold its certificates, and `node-id` keeps its name.
+DATA = ("raft", bolt.STATE, "identity")
+FOLDER = "before-recovery-"
+COPYING, MOVING = ".copying", ".moving"
+RECORD = "recovery.json"
+PEERS = "raft/peers.json"
+SPARE_BYTES = 32 << 20  # free space that must remain after a copy, so that the server can start
+ATTEMPTS = 3  # A running server may replace a page or a segment while it is being read.
+
+
+class Record(t.TypedDict):
+    """The record of a recovery: the survivor's term and index before it, and the old members that took no part in it."""
+
+    position: list[int]
+    absent: list[str]
+    finished: bool
+
+
+def read_log(path: str) -> RaftLog | None:
+    """Read the log in a data directory or in a copy of it. Return None if it belongs to no cluster. Raise Unreadable."""
+    if wal.segments(path):
+        reader = wal.read
+    elif any(os.path.exists(f"{path}/{name}") for name in (bolt.STATE, bolt.LOG)):
+        reader = bolt.read
+    elif os.path.exists(f"{path}/raft/newest"):
+        raise Unreadable(f"the log segments in {path}/raft are missing")
+    else:
+        return None
+    for _attempt in range(ATTEMPTS - 1):
+        with contextlib.suppress(Unreadable):
+            return log if (log := reader(path)).members else None
+    return log if (log := reader(path)).members else None
+
+
+class DataDirectory:
+    """The `path` of a server's Raft storage. It need not exist."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+
+    def log(self) -> RaftLog | None:
+        """Read the log like `read_log`. The remainder of an interrupted move counts as no data."""
+        try:
+            return read_log(self.path)
+        except Unreadable:
+            if self._folders(MOVING):
+                return None
+            raise
+
+    def size(self) -> int:
+        """Return the size of the data in bytes."""
+        total = 0
+        for name in self._entries():
+            path = f"{self.path}/{name}"
+            for file in (
+                [f"{folder}/{file}" for folder, _folders, files in os.walk(path) for file in files] if os.path.isdir(path) else [path]
+            ):
+                with contextlib.suppress(FileNotFoundError):  # The server may be running.
+                    total += os.path.getsize(file)
+        return total
+
+    def free(self) -> int:
+        """Return the bytes that a copy of the data may take here. An interrupted copy will be deleted first, so it counts as free."""
+        path = self.path
+        while not os.path.exists(path):
+            path = os.path.dirname(path)
+        return shutil.disk_usage(path).free + sum(DataDirectory(folder).size() for folder in self._folders(COPYING)) - SPARE_BYTES
+
+    def current_copy(self) -> str:
+        """Return the newest folder if it has the same log as the directory, or else ""."""
+        for folder in self._folders()[-1:]:
+            with contextlib.suppress(Unreadable):
+                if (log := read_log(folder)) and log == self.log():
+                    return folder
+        return ""
+
+    def keep_copy(self) -> str:
+        """Copy the data into a new folder, and return its path. Raise RaftError if there is too little space."""
+        if (missing := self.size() - self.free()) > 0:
+            raise RaftError(f"{self.path} needs {missing // 2**20 + 1} MiB more free space for a copy of its data. Free it, and run again")
+        for interrupted in self._folders(COPYING):
+            shutil.rmtree(interrupted)
+        folder = self._new_folder(COPYING)
+        for name in self._entries():
+            _copy(f"{self.path}/{name}", f"{folder}/{name}")
+        return self._complete(folder)
+
+    def is_empty(self) -> bool:
+        """Return whether `move_aside` has nothing to do."""
+        return not self._entries() and not self._folders(MOVING)
+
+    def move_aside(self) -> str:
+        """Move the data into a folder, so that the server starts empty. Return the folder's path."""
+        interrupted = self._folders(MOVING)
+        # If the log is readable, the server has run since the interruption, and its files must not be mixed with the moved ones.
+        folder = interrupted.pop() if interrupted and not self.log() else self._new_folder(MOVING)
+        for name in self._entries():
+            _move(f"{self.path}/{name}", f"{folder}/{name}")
+        for older in interrupted:
+            self._complete(older)
+        return self._complete(folder)
+
+    def record(self) -> Record | None:
+        """Return the record of the newest recovery that this server survived."""
+        for path in self._records()[-1:]:
+            with contextlib.suppress(ValueError, TypeError, KeyError):
+                found = json.loads(text_of(path))
+                return Record(position=list(found["position"]), absent=list(found["absent"]), finished=bool(found["finished"]))
+        return None
+
+    def write_record(self, record: Record, folder: str = "") -> None:
+        """Write a record into `folder`, or replace the newest one."""
+        _write_json(f"{folder}/{RECORD}" if folder else self._records()[-1], record)
+
+    def write_peers(self, node_id: str, address: str) -> None:
+        """Write the file that makes OpenBao or Vault the only voter when it is next unsealed."""
+        _write_json(f"{self.path}/{PEERS}", [{"id": node_id, "address": address, "non_voter": False}])
+
+    def has_peers(self) -> bool:
+        """Return whether that file is waiting to be read."""
+        return os.path.exists(f"{self.path}/{PEERS}")
+
+    def _entries(self) -> list[str]:
+        paths = {name: f"{self.path}/{name}" for name in DATA}
+        return [
+            name
+            for name, path in paths.items()
+            if (set(os.listdir(path)) - {LOST_AND_FOUND} if os.path.isdir(path) else os.path.exists(path))
+        ]
+
+    def _folders(self, suffix: str = "") -> list[str]:
+        return sorted(glob.glob(f"{glob.escape(self.path)}/{FOLDER}*Z{suffix}"))
+
+    def _records(self) -> list[str]:
+        return [f"{folder}/{RECORD}" for folder in self._folders() if os.path.exists(f"{folder}/{RECORD}")]
+
+    def _new_folder(self, suffix: str) -> str:
+        now = time.time()
+        while glob.glob(glob.escape(name := f"{self.path}/{FOLDER}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}") + "*"):
+            now += 1
+        os.mkdir(name + suffix, 0o700)
+        _take_owner(name + suffix, os.stat(self.path))
+        _sync(self.path)
+        return name + suffix
+
+    def _complete(self, folder: str) -> str:
+        name = os.path.splitext(folder)[0]
+        _sync(folder)
+        os.rename(folder, name)
+        _sync(self.path)
+        return name
+
+
+def _copy(source: str, target: str) -> None:
+    """Copy a file or a directory durably, with its mode and owner. A symbolic link is copied as the data that it points to."""
+    status = os.stat(source)
+    if stat.S_ISDIR(status.st_mode):
+        os.makedirs(target, 0o700, exist_ok=True)
+        for name in set(os.listdir(source)) - {LOST_AND_FOUND}:
+            _copy(f"{source}/{name}", f"{target}/{name}")
+    else:
+        shutil.copyfile(source, target)
+    shutil.copystat(source, target)
+    _take_owner(target, status)
+    _sync(target)
+
+
+def _move(source: str, target: str) -> None:
+    """Move a file or a directory. A mount point or a symbolic link to a directory stays in place, and only its content moves."""
+    if not (os.path.islink(source) and os.path.isdir(source)):
+        try:
+            os.rename(source, target)
+            return
+        except OSError as exc:
+            if exc.errno not in (errno.EBUSY, errno.EXDEV):
+                raise
+    _copy(source, target)
+    _sync(os.path.dirname(target))
+    if faults := remove(source):
+        raise RaftError(f"the data was copied to {target}, but this could not be removed: {', '.join(faults)}. Remove it, and run again")
+
+
+def _write_json(path: str, content: object) -> None:
+    """Replace a file durably. It gets the owner of its directory."""
+    directory = os.path.dirname(path)
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=directory, prefix=".new-", delete=False) as stream:
+        json.dump(content, stream)
+    _take_owner(stream.name, os.stat(directory))
+    _sync(stream.name)
+    os.replace(stream.name, path)
+    _sync(directory)
+
+
+def _take_owner(path: str, model: os.stat_result) -> None:
+    if os.getuid() == 0:
+        os.chown(path, model.st_uid, model.st_gid, follow_symlinks=False)
+
+
+def _sync(path: str) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -1,0 +1,89 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Decoders for MessagePack and Protocol Buffers, because the hosts have no library for either."""
+
+from __future__ import annotations
+
+import typing as t
+
+CONSTANTS = {0xC0: None, 0xC2: False, 0xC3: True}
+# The MessagePack types whose first byte is followed by a number: the kind of value, and the size of that number in bytes.
+SIZED = {
+    **{first + step: ("bytes", 1 << step) for first in (0xC4, 0xD9) for step in range(3)},
+    **{0xC7 + step: ("extension", 1 << step) for step in range(3)},
+    **{0xCC + step: ("unsigned", 1 << step) for step in range(4)},
+    **{0xD0 + step: ("signed", 1 << step) for step in range(4)},
+    **{first + step: (kind, 2 << step) for first, kind in ((0xDC, "array"), (0xDE, "map")) for step in range(2)},
+}
+# The types that contain their number in the first byte.
+FIXED = {
+    **{byte: ("unsigned", byte) for byte in range(0x80)},
+    **{0xE0 + step: ("signed", step - 32) for step in range(32)},
+    **{
+        first + size: (kind, size)
+        for first, kind, count in ((0x80, "map", 16), (0x90, "array", 16), (0xA0, "bytes", 32))
+        for size in range(count)
+    },
+    **{0xD4 + step: ("extension", 1 << step) for step in range(5)},
+    0xCA: ("bytes", 4),
+    0xCB: ("bytes", 8),
+}
+# What the decoders and their callers raise for bytes that do not have the expected structure.
+MALFORMED = (ValueError, TypeError, LookupError, AttributeError, RecursionError)
+
+
+class _Reader:
+    """A position in a sequence of bytes."""
+
+    def __init__(self, data: bytes) -> None:
+        self._data, self._offset = data, 0
+
+    @property
+    def finished(self) -> bool:
+        return self._offset == len(self._data)
+
+    def take(self, size: int) -> bytes:
+        if self._offset + size > len(self._data):
+            raise ValueError("a value is cut short")
+        self._offset += size
+        return self._data[self._offset - size : self._offset]
+
+    def varint(self) -> int:
+        number = 0
+        for shift in range(0, 70, 7):
+            byte = self.take(1)[0]
+            number |= (byte & 0x7F) << shift
+            if byte < 0x80:
+                return number
+        raise ValueError("a number is too long")
+
+    def packed(self) -> t.Any:
+        first = self.take(1)[0]
+        if first in CONSTANTS:
+            return CONSTANTS[first]
+        kind, number = FIXED.get(first) or SIZED[first]
+        if first in SIZED:
+            number = int.from_bytes(self.take(number), "big", signed=kind == "signed")
+        if kind == "array":
+            return [self.packed() for _item in range(number)]
+        if kind == "map":
+            return {self.packed(): self.packed() for _item in range(number)}
+        return number if kind.endswith("signed") else self.take(number + (kind == "extension"))
+
+
+def unpack(data: bytes) -> t.Any:
+    """Decode a MessagePack value. Strings, floats and extensions stay bytes, because Go writes binary data as strings."""
+    return _Reader(data).packed()
+
+
+def fields(data: bytes) -> t.Iterator[tuple[int, t.Any]]:
+    """Yield the number and value of each field of a Protocol Buffers message that has only integers and byte strings."""
+    reader = _Reader(data)
+    while not reader.finished:
+        number, wire_type = divmod(reader.varint(), 8)
+        if wire_type not in (0, 2):
+            raise ValueError("a field has an unknown type")
+        value = reader.varint()
+        yield number, reader.take(value) if wire_type == 2 else value

@@ -1,0 +1,159 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A server's service during a quorum recovery: stopping it, starting it, and running holdfast's recovery command."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import pwd
+import re
+import shlex
+import socket
+import subprocess
+import typing as t
+from concurrent.futures import ThreadPoolExecutor
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer
+
+PROPERTIES = "LoadState,ActiveState,UnitFileState,User,Group,Environment,EnvironmentFiles"
+RECOVER = ("operator", "raft", "recover")
+CONNECT_TIMEOUT_S = 2.0
+
+
+class Server:
+    """The service of an installation, under systemd or under the collection's supervisor."""
+
+    def __init__(self, module: AnsibleModule, installation: Installation, data_dir: str) -> None:
+        self._module, self._installation, self._data_dir = module, installation, data_dir
+
+    @functools.cached_property
+    def _unit(self) -> dict[str, str]:
+        """Return the unit's properties as they were at the first call. A property that has several lines is joined with spaces."""
+        found: dict[str, str] = {}
+        for line in self._systemctl("show", "-p", PROPERTIES).splitlines() if self._installation.unit else ():
+            name, _sign, value = line.partition("=")
+            found[name] = f"{found.get(name, '')} {value}".strip()
+        return found
+
+    def _systemctl(self, *arguments: str) -> str:
+        command = ["systemctl", *arguments, self._installation.unit]
+        status, output, error = self._module.run_command(command)
+        if status:
+            log = self._installation.commands["log"]
+            raise RaftError(f"{shlex.join(command)} failed: {' '.join((error or output).split())}. See the server's log: {log}")
+        return str(output)
+
+    @property
+    def installed(self) -> bool:
+        """Return whether the host has a service that could be started."""
+        if self._installation.unit:
+            return self._unit.get("LoadState") == "loaded"
+        return any(map(os.path.exists, self._installation.configuration_files))
+
+    @property
+    def running(self) -> bool:
+        """Return whether the server is running, or is about to be restarted after a failure."""
+        if self._installation.unit:
+            return self._unit.get("ActiveState", "inactive") not in ("inactive", "failed")
+        return self._installation.service.running() is not None or bool(self._installation.service.pid)
+
+    @property
+    def enabled(self) -> bool:
+        """Return whether the server starts when its host boots."""
+        return self._unit.get("UnitFileState") == "enabled"
+
+    @property
+    def disabled(self) -> bool:
+        """Return whether the unit could be enabled, and is not."""
+        return self._unit.get("UnitFileState") == "disabled"
+
+    def stop(self) -> None:
+        """Stop the server, and keep it from starting when its host boots."""
+        if not self._installation.unit:
+            self._installation.service.stop()
+            if pid := self._installation.service.pid:
+                raise RaftError(f"the server still runs (PID {pid}), and not under its supervisor. Stop it, and run again")
+            return
+        if self.enabled:
+            self._systemctl("disable")
+        self._systemctl("stop")
+
+    def start(self) -> None:
+        """Start and enable the systemd unit. A missing data directory is created first, because OpenBao and Vault need one."""
+        if not os.path.isdir(self._data_dir):
+            os.makedirs(self._data_dir)
+            os.chmod(self._data_dir, 0o700)
+            if (user := self._unit.get("User")) and os.getuid() == 0:
+                account = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)
+                os.chown(self._data_dir, account.pw_uid, account.pw_gid)
+        if not self.running:
+            self._systemctl("start")
+        if self.disabled:
+            self._systemctl("enable")
+
+    def has_recover_command(self) -> bool:
+        """Return whether the installed holdfast has the command `operator raft recover`."""
+        done = self._run("-help")
+        return "-ignore-quorum" in done.stdout + done.stderr
+
+    def recover_command(self, *flags: str) -> str:
+        """Run `holdfast operator raft recover` and return its output. Raise RaftError with its message if it refuses."""
+        done = self._run(*(f"-config={file}" for file in self._installation.configuration_files), *flags)
+        if done.returncode:
+            raise RaftError(f"holdfast {' '.join(RECOVER)} refused: {' '.join((done.stderr or done.stdout).split()).rstrip('.')}")
+        return done.stdout
+
+    def _run(self, *flags: str) -> subprocess.CompletedProcess[str]:
+        """Run the command as the owner of the log and with the service's environment, which the configuration may refer to."""
+        owner = os.stat(f"{self._data_dir}/raft")
+        account: dict[str, t.Any] = {}
+        if os.getuid() == 0:
+            groups: list[int] = []
+            with contextlib.suppress(KeyError):
+                groups = os.getgrouplist(pwd.getpwuid(owner.st_uid).pw_name, owner.st_gid)
+            account = {"user": owner.st_uid, "group": owner.st_gid, "extra_groups": groups}
+        # The module's own run_command cannot change the account.
+        return subprocess.run(  # pylint: disable=ansible-bad-function
+            [self._installation.program, *RECOVER, *flags],
+            env={**os.environ, **self._environment()},
+            cwd="/",
+            umask=0o077,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            check=False,
+            **account,
+        )
+
+    def _environment(self) -> dict[str, str]:
+        files = re.findall(r"(\S+) \(ignore_errors", self._unit.get("EnvironmentFiles", ""))
+        if not self._installation.unit:
+            files = [f"{os.path.dirname(self._installation.configuration_files[0])}/environment"]
+        found = dict(word.partition("=")[::2] for word in shlex.split(self._unit.get("Environment", "")))
+        for name, value in re.findall(r"(?m)^\s*(\w+)=(.*?)\s*$", "\n".join(map(text_of, files))):
+            quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
+            found[name] = value if not quoted else value[1:-1] if value[0] == "'" else re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
+        return found
+
+
+def listening(peers: t.Sequence[Peer]) -> list[str]:
+    """Return the node IDs of the peers whose cluster port accepts a connection from this host."""
+
+    def accepts(peer: Peer) -> bool:
+        with contextlib.suppress(OSError, ValueError), socket.create_connection(endpoint(peer.address), CONNECT_TIMEOUT_S):
+            return True
+        return False
+
+    with ThreadPoolExecutor(max_workers=max(1, len(peers))) as pool:
+        return [peer.node_id for peer, accepted in zip(peers, pool.map(accepts, peers)) if accepted]

@@ -1,0 +1,346 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: raft_data
+short_description: Read a server's Raft log from its disk, and recover it after quorum loss
+version_added: 0.3.0
+description:
+  - Reads the end of the Raft log and the membership from the data directory of a holdfast, OpenBao or Vault server. This needs no keys and
+    no quorum, and the server may be running.
+  - The other states are the steps of the playbook C(holdfast.raft.recover_quorum) on one host. Use that playbook instead, because it
+    chooses the right server and checks that the recovery is safe.
+  - No data is deleted. Old data stays in a folder C(before-recovery-TIME) inside the data directory.
+  - The module runs on the server's host and needs only Python's standard library.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.full
+  - holdfast.raft._location
+options:
+  state:
+    description:
+      - V(read) changes nothing. It also tries to connect to the cluster port of each other voter.
+      - V(stopped) stops the server and disables its service.
+      - V(copied) copies the data of a stopped server, unless there is a copy of the same log.
+      - V(moved) moves the data of a stopped server aside, so that the server starts empty.
+      - V(recovered) makes a stopped server the only voter of its cluster. This needs the copy. OpenBao and Vault complete the change when
+        they are unsealed.
+      - V(started) starts and enables the service of O(location.service).
+      - V(finished) records that the recovery is complete.
+    type: str
+    choices: [read, stopped, copied, moved, recovered, started, finished]
+    default: read
+  node_id:
+    description: With O(state=recovered), the server's node ID.
+    type: str
+  address:
+    description: With O(state=recovered), the cluster address of an OpenBao or Vault server, as C(HOST:PORT). holdfast uses the address
+      in its configuration.
+    type: str
+  absent:
+    description: With O(state=recovered), the node IDs of the old members that take no part in the recovery. They are kept in
+      RV(recovery).
+    type: list
+    elements: str
+    default: []
+  ignore_quorum:
+    description: With O(state=recovered), recover a holdfast server although a quorum of the old voters accepts connections.
+    type: bool
+    default: false
+seealso:
+  - module: holdfast.raft.raft_info
+  - module: holdfast.raft.raft_join
+"""
+
+EXAMPLES = r"""
+- name: Read the Raft log of each Vault server
+  holdfast.raft.raft_data:
+    location:
+      service: vault
+  become: true
+  register: data
+
+- name: Show where the log ends
+  ansible.builtin.debug:
+    msg: "term {{ data.last_term }}, index {{ data.last_index }}"
+"""
+
+RETURN = r"""
+data_dir:
+  description: The data directory. Empty if no server is installed.
+  returned: success
+  type: str
+  sample: /var/lib/holdfast/default
+installed:
+  description: Whether the host has a service that could be started.
+  returned: success
+  type: bool
+  sample: true
+node_id:
+  description: The server's node ID, or an empty string if neither its configuration nor its data has one.
+  returned: success
+  type: str
+  sample: vault1
+cluster_addr:
+  description: The setting C(cluster_addr) of the server's configuration, or an empty string if it is missing or a template.
+  returned: success
+  type: str
+  sample: https://192.0.2.11:8201
+cluster_name:
+  description: The setting C(cluster_name) of the server's configuration.
+  returned: success
+  type: str
+  sample: production
+auto_unseal:
+  description: Whether the server's configuration has a seal that unseals it without keys.
+  returned: success
+  type: bool
+  sample: false
+last_term:
+  description: The term of the log's last entry, or 0 if the server has no data.
+  returned: success
+  type: int
+  sample: 3
+last_index:
+  description: The index of the log's last entry, or 0 if the server has no data.
+  returned: success
+  type: int
+  sample: 634
+members:
+  description: The newest membership in the log. Empty if the server has no data.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{node_id: vault1, address: "192.0.2.11:8201", voter: true}]
+cluster_id:
+  description: The ID of the cluster that the data belongs to. Empty for OpenBao and Vault, which store it encrypted.
+  returned: success
+  type: str
+  sample: 6ce2eab8-dd50-5d4f-8d4e-7a2b6a3f6a10
+removed:
+  description: Whether a holdfast server was told that it is no longer a member.
+  returned: success
+  type: bool
+  sample: false
+damage:
+  description: Why the log cannot be read, or an empty string.
+  returned: success
+  type: str
+  sample: ""
+size:
+  description: The size of the data in bytes.
+  returned: success
+  type: int
+  sample: 33554432
+free:
+  description: The bytes that a copy of the data may take on the directory's file system.
+  returned: success
+  type: int
+  sample: 8589934592
+copy:
+  description: The folder that has a copy of the current log, or to which O(state=moved) has moved the data. Otherwise empty.
+  returned: success
+  type: str
+  sample: /var/lib/holdfast/default/before-recovery-20260101T120000Z
+recovery:
+  description: The record of the last recovery that kept this server's data, or null. C(position) is the term and index before it.
+  returned: success
+  type: dict
+  sample: {position: [3, 634], absent: [vault2, vault3], finished: false}
+peers_pending:
+  description: Whether OpenBao or Vault will change its membership when it is next unsealed.
+  returned: success
+  type: bool
+  sample: false
+listening:
+  description: The other voters whose cluster port accepts connections from this host.
+  returned: with O(state=read)
+  type: list
+  elements: str
+  sample: [vault2]
+recoverable:
+  description: V(false) for a server of O(location.service) that runs a holdfast version without C(operator raft recover).
+  returned: with O(state=read)
+  type: bool
+  sample: true
+"""
+
+import json
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host import location
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory, Record
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.server import Server, listening
+
+Result = t.Dict[str, t.Any]
+NO_LOG = RaftLog(Position(0, 0), ())
+
+
+class Host:
+    """The server on this host. Each state is a method that returns its own entries for the result."""
+
+    def __init__(self, module: AnsibleModule) -> None:
+        self._module, self._dry = module, module.check_mode
+        self._unmanaged = bool(module.params["location"]["service"])
+        self._installation = location.locate(module)
+        self._path = self._installation.data_dir or self._installation.configured_data_dir
+        self._data = DataDirectory(self._path or "/nonexistent")
+        self._server = Server(module, self._installation, self._path)
+        if self._server.installed and not self._path:
+            raise Refused(
+                f"the configuration of {self._installation.unit} has no Raft storage with an absolute path. If the server uses Raft "
+                "storage, name its directory with location.storage_path (in the playbooks: holdfast_data_dir)"
+            )
+
+    def report(self) -> Result:
+        """Describe the server and its data."""
+        try:
+            log, damage = self._data.log() or NO_LOG, ""
+        except Unreadable as exc:
+            log, damage = NO_LOG, str(exc)
+        address = self._installation.setting("cluster_addr")
+        return {
+            "data_dir": self._path,
+            "installed": self._server.installed,
+            "node_id": log.node_id or self._installation.node_id,
+            "cluster_addr": "" if "{{" in address else address,
+            "cluster_name": self._installation.setting("cluster_name"),
+            "auto_unseal": self._installation.has_auto_unseal,
+            "last_term": log.position.term,
+            "last_index": log.position.entry,
+            "members": [peer._asdict() for peer in log.members],
+            "cluster_id": log.cluster_id,
+            "removed": log.removed,
+            "damage": damage,
+            "size": self._data.size(),
+            "free": self._data.free(),
+            "copy": self._data.current_copy(),
+            "recovery": self._data.record(),
+            "peers_pending": self._data.has_peers(),
+        }
+
+    def read(self) -> Result:
+        try:
+            log = self._data.log() or NO_LOG
+        except Unreadable:
+            log = NO_LOG
+        own = log.node_id or self._installation.node_id
+        is_holdfast = bool(log.cluster_id)
+        return {
+            "changed": False,
+            "listening": listening([peer for peer in log.members if peer.voter and peer.node_id != own]),
+            "recoverable": not (self._unmanaged and is_holdfast and self._server.installed) or self._server.has_recover_command(),
+        }
+
+    def stopped(self) -> Result:
+        due = self._server.running or self._server.enabled
+        if due and not self._dry:
+            self._server.stop()
+        return {"changed": due}
+
+    def copied(self) -> Result:
+        log = self._log_of_stopped_server()
+        if log.cluster_id:
+            self._compare_with_holdfast(log)
+        due = not self._data.current_copy()
+        if due and not self._dry:
+            self._data.keep_copy()
+        return {"changed": due}
+
+    def moved(self) -> Result:
+        self._require_stopped()
+        due = not self._data.is_empty()
+        return {"changed": due, "copy": self._data.move_aside() if due and not self._dry else ""}
+
+    def recovered(self) -> Result:
+        params, log, folder = self._module.params, self._log_of_stopped_server(), self._data.current_copy()
+        record = self._data.record()
+        if not folder and record and not record["finished"] and [peer.node_id for peer in log.members] == [params["node_id"]]:
+            return {"changed": False}
+        if not folder:
+            raise Refused(f"{self._path} has no copy of its current data. Make one with state=copied first")
+        if not self._dry:
+            self._data.write_record(Record(position=list(log.position), absent=params["absent"], finished=False), folder)
+            if log.cluster_id:
+                self._server.recover_command("-force", *(["-ignore-quorum"] if params["ignore_quorum"] else []))
+            else:
+                self._data.write_peers(params["node_id"], params["address"])
+        return {"changed": True}
+
+    def started(self) -> Result:
+        if not self._unmanaged or not self._server.installed:
+            raise Refused("state=started needs the systemd unit location.service. Start other servers with the module holdfast_node")
+        due = not self._server.running or self._server.disabled
+        if due and not self._dry:
+            self._server.start()
+        return {"changed": due}
+
+    def finished(self) -> Result:
+        record = self._data.record()
+        if record is None or record["finished"]:
+            return {"changed": False}
+        if not self._dry:
+            self._data.write_record({**record, "finished": True})
+        return {"changed": True}
+
+    def _require_stopped(self) -> None:
+        if self._server.running:
+            raise Refused(f"the server is running, so its data was left alone. Stop it first: {self._installation.commands['stop']}")
+
+    def _log_of_stopped_server(self) -> RaftLog:
+        self._require_stopped()
+        log = self._data.log()
+        if log is None:
+            raise Refused(f"{self._path} has no Raft log, so there is nothing to recover")
+        return log
+
+    def _compare_with_holdfast(self, log: RaftLog) -> None:
+        """Let holdfast check the data, which it does more thoroughly, before the data of any other server is moved."""
+        advice = f"To recover from another server instead, move the content of {self._path} elsewhere, and run again"
+        try:
+            found = json.loads(self._server.recover_command())
+        except RaftError as exc:
+            raise Refused(f"{exc}. {advice}") from None
+        if (found["last_term"], found["last_index"]) != log.position:
+            raise Refused(
+                f"holdfast finds the end of its log at term {found['last_term']}, index {found['last_index']}, and this collection at "
+                f"term {log.position.term}, index {log.position.entry}. Use the collection that belongs to the server's version"
+            )
+
+
+def main() -> None:
+    states = ["read", "stopped", "copied", "moved", "recovered", "started", "finished"]
+    module = AnsibleModule(
+        argument_spec={
+            **location.SPEC,
+            "state": {"type": "str", "choices": states, "default": "read"},
+            "node_id": {"type": "str"},
+            "address": {"type": "str"},
+            "absent": {"type": "list", "elements": "str", "default": []},
+            "ignore_quorum": {"type": "bool", "default": False},
+        },
+        required_if=[("state", "recovered", ("node_id", "address"))],
+        supports_check_mode=True,
+    )
+    try:
+        host, state = Host(module), module.params["state"]
+        outcome = getattr(host, state)()
+        diff = {"diff": {"before": {}, "after": {"state": state}}} if outcome["changed"] else {}
+        result = {**host.report(), **outcome, **diff}
+    except (RaftError, OSError) as exc:
+        module.fail_json(msg=str(exc))
+    module.exit_json(**result)
+
+
+if __name__ == "__main__":
+    main()

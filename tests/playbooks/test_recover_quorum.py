@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the playbook recover_quorum on holdfast servers. tests/live/test_quorum_loss.py has those for OpenBao and Vault."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import shutil
+import typing as t
+
+import pytest
+import quorum_loss
+from local_cluster import LocalCluster, free_base
+from quorum_loss import CONFIRMED, copies, destroy, write
+from test_interrupted import killed_at
+
+
+@pytest.fixture
+def cluster(tmp_path: pathlib.Path, archive: str) -> t.Iterator[LocalCluster]:
+    found = LocalCluster(tmp_path, archive)
+    yield found
+    found.inventory = None
+    found.clean()
+
+
+def built(cluster: LocalCluster) -> None:
+    """Build three servers, and store `kv/a` on n1 and n2."""
+    cluster.play("build")
+    write(cluster, "n1", "sys/mounts/kv", {"type": "kv"})
+    cluster.stop("n3")
+    write(cluster, "n1", "kv/a", {"v": "kept"})
+
+
+def refusal(cluster: LocalCluster, *arguments: str) -> str:
+    run = cluster.play("recover_quorum", *CONFIRMED, *arguments, fails=True)
+    assert run.changed == 0
+    return " ".join(run.output.split())
+
+
+def check_whole(cluster: LocalCluster) -> None:
+    assert cluster.members() == {"n1": True, "n2": True, "n3": True}
+    assert cluster.get("kv/a", "n3")["data"] == {"v": "kept"}
+
+
+def test_a_wiped_server_and_a_bare_host_join_the_survivor(cluster: LocalCluster) -> None:
+    built(cluster)
+    destroy(cluster, "n1")
+    for folder in ("etc", "lib", "run", "log"):
+        shutil.rmtree(cluster.state / "cluster" / folder / "n3")
+    quorum_loss.wait_for_no_leader(cluster, "n2")
+    assert "Wipe the data directory" not in cluster.play("recover_quorum", *CONFIRMED).output
+    check_whole(cluster)
+    assert [len(copies(cluster, name)) for name in ("n1", "n2", "n3")] == [0, 1, 0]
+    assert list(cluster.state.glob("cluster-snapshots/*.snap"))
+
+
+@pytest.mark.gate
+def test_a_recovery_that_is_killed_at_each_step_keeps_the_longer_log(cluster: LocalCluster) -> None:
+    arguments = quorum_loss.lose_two_of_four(cluster)
+    quorum_loss.check_preview(cluster)
+    killed = [killed_at(cluster, task, "recover_quorum", *arguments, after=after) for task, after in quorum_loss.STEPS]
+    assert all(killed)
+    quorum_loss.check_recovered(cluster, arguments)
+
+
+@pytest.mark.gate
+def test_refusals_and_a_recovery_at_new_addresses(cluster: LocalCluster) -> None:
+    cluster.variables["holdfast_seal"] = {"static": {}}
+    built(cluster)
+    assert "is its leader" in refusal(cluster, "-e", "holdfast_recover_despite_quorum=true")
+    for name in ("n1", "n2"):
+        cluster.stop(name)
+    assert "a quorum of its voters has data or is running: n1, n2, n3" in refusal(cluster)
+    cluster.base = free_base()
+    cluster.play("recover_quorum", *CONFIRMED, "-e", "holdfast_recover_despite_quorum=true")
+    check_whole(cluster)
+    assert cluster.play("build").changed == 0
+
+
+@pytest.mark.gate
+def test_key_holders_finish_a_recovery(cluster: LocalCluster) -> None:
+    built(cluster)
+    destroy(cluster, "n1")
+    shutil.rmtree(quorum_loss.data_of(cluster, "n3"))
+    quorum_loss.wait_for_no_leader(cluster, "n2")
+    token = cluster.state / "token"
+    token.write_text(json.loads(cluster.shares_file.read_text())["root_token"])
+    no_keys = ("-e", f"holdfast_shares_file={cluster.state}/none.json")
+    assert "this needs the unseal keys" in refusal(cluster, *no_keys, "-e", f"holdfast_token_file={token}")
+    assert "this needs a token" in refusal(cluster, *no_keys, "-e", "holdfast_leave_sealed=true")
+    arguments = (*CONFIRMED, *no_keys, "-e", f"holdfast_token_file={token}", "-e", "holdfast_leave_sealed=true")
+    for sealed in ("n2", "n1,n3"):
+        said = " ".join(cluster.play("recover_quorum", *arguments, fails=True).output.split())
+        assert f"unseal with --limit {sealed}, holdfast_partial=true" in said
+        cluster.play("unseal", "--limit", sealed, "-e", "holdfast_partial=true")
+    cluster.play("recover_quorum", *arguments)
+    check_whole(cluster)
