@@ -112,6 +112,8 @@
         name: "{{ item.name | regex_replace('^holdfast', called) }}"
         description: "{{ item.description }}"
         organization: "{{ organization }}"
+        survey_enabled: "{{ item.survey_enabled | default(omit) }}"
+        survey_spec: "{{ item.survey_spec | default(omit) }}"
         notification_templates_error: "{{ holdfast_awx_notify | default(omit) }}"
         notification_templates_approvals: "{{ holdfast_awx_notify | default(omit) }}"
       loop: "{{ controller_workflows }}"

@@ -166,6 +166,42 @@ controller_templates:
     timeout: 3600
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/restore.json'') | from_json }}'
+  - name: holdfast - recover quorum
+    description: Recover from quorum loss with the data of one surviving server.
+    playbook: recover_quorum.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 3600
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json }}'
+  - name: holdfast - recovery plan
+    description: Show the survivors of a quorum loss, without changing anything.
+    playbook: recover_quorum.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: check
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 1800
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json }}'
   - name: holdfast - seal
     description: Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.
     playbook: seal.yml

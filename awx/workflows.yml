@@ -31,6 +31,30 @@ controller_workflows:
         unified_job_template:
           name: holdfast - status
           type: job_template
+  - name: holdfast - recover quorum with approval
+    description: Show the survivors of a quorum loss, wait for approval, and recover the cluster.
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json }}'
+    workflow_nodes:
+      - identifier: survivors
+        unified_job_template:
+          name: holdfast - recovery plan
+          type: job_template
+        related:
+          success_nodes:
+            - identifier: decision
+      - identifier: decision
+        unified_job_template:
+          name: Recover the cluster from this survivor?
+          type: workflow_approval
+          timeout: 86400
+        related:
+          success_nodes:
+            - identifier: recovery
+      - identifier: recovery
+        unified_job_template:
+          name: holdfast - recover quorum
+          type: job_template
 controller_schedules:
   - name: holdfast - a snapshot every night
     unified_job_template: holdfast - snapshot

@@ -56,10 +56,12 @@ def test_one_run_creates_all_objects(tmp_path: pathlib.Path) -> None:
     assert {credentials[number] for number in awx.associated(build, "credentials")} == {"holdfast hosts", "holdfast cluster"}
     assert awx.related[build["related"]["survey_spec"]]["spec"][0]["variable"] == "holdfast_secret_shares"
     assert awx.associated(build, "notification_templates_error") == [mail]
-    (workflow,) = awx.named("workflow_job_templates").values()
+    workflow, recovery = awx.named("workflow_job_templates").values()
+    assert awx.related[recovery["related"]["survey_spec"]]["spec"][0]["variable"] == "holdfast_remove"
     assert awx.associated(workflow, "notification_templates_approvals") == [mail]
     nodes = awx.named("workflow_job_template_nodes")
     assert awx.associated(nodes["approval"], "success_nodes") == [nodes["upgrade"]["id"]]
+    assert awx.associated(nodes["decision"], "success_nodes") == [nodes["recovery"]["id"]]
     assert set(awx.named("schedules")) == {"holdfast - a snapshot every night", "holdfast - status every week"}
     (injected,) = awx.named("credential_types").values()
     assert injected["injectors"]["env"]["VAULT_TOKEN"] == "{{ token }}"

@@ -31,6 +31,7 @@ TASKS = (
 PAGES = ["README.md", *(f"docs/{task}.md" for task in TASKS)]
 SERVERS = 3
 LATER = {
+    "holdfast.raft.recover_quorum": "this cluster has a quorum; test_recover_quorum.py does it",
     "holdfast_shares_file=ann.asc": "the keys of keepers are in test_keepers.py",
     "holdfast_rotate_seal_key=true": "this cluster has no static seal; test_seal_key_rotation.py does it",
     "holdfast_reboot=true": "the machine of the tests cannot be rebooted; tests/hosts/scenarios/rolling.yml does it",

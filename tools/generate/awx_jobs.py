@@ -72,6 +72,17 @@ SAVED = Question("holdfast_snapshot_file", "File", f"{FILE}; empty: a new file i
 KEPT = Question(
     "holdfast_snapshot_keep", "Snapshots to keep", "The newest ones in holdfast_snapshot_dir; 0: all of them.", bounds=(0, 10000, 0)
 )
+RECOVERY = (
+    Question("holdfast_remove", "Lost hosts", "The hosts that cannot be reached, separated by commas.", required=False),
+    Question(
+        "holdfast_recover_despite_quorum",
+        "Recover although a quorum has data",
+        "Use this only if the servers elect no leader because all their addresses have changed.",
+        choices=("false", "true"),
+    ),
+    Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the recovery. The plan does not need it.", required=False),
+    WAIT,
+)
 JOBS = {
     "build": Job("Build the cluster of the inventory, or bring it to the state that the inventory describes.", NEW),
     "plan": Job("Show what a build would change, without changing it.", NEW, playbook="build", check=True),
@@ -144,6 +155,10 @@ JOBS = {
         ),
         timeout=3600,
     ),
+    "recover quorum": Job("Recover from quorum loss with the data of one surviving server.", RECOVERY, timeout=3600),
+    "recovery plan": Job(
+        "Show the survivors of a quorum loss, without changing anything.", RECOVERY, playbook="recover_quorum", check=True
+    ),
     "seal": Job("Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600),
     "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", timeout=600),
     "status": Job("Show the cluster.", timeout=600),
@@ -161,6 +176,11 @@ def node(name: str, follows: str = "", job: str = "", approval: str = "") -> dic
     return {"identifier": name, "unified_job_template": step, **related}
 
 
+def survey_lookup(playbook: str) -> str:
+    """Return the template that reads a playbook's survey from its file."""
+    return f"{{{{ lookup('ansible.builtin.file', 'surveys/{playbook}.json') | from_json }}}}"
+
+
 WORKFLOWS = [
     {
         "name": "holdfast - upgrade with approval",
@@ -171,7 +191,18 @@ WORKFLOWS = [
             node("upgrade", "status", job="upgrade"),
             node("status", job="status"),
         ],
-    }
+    },
+    {
+        "name": "holdfast - recover quorum with approval",
+        "description": "Show the survivors of a quorum loss, wait for approval, and recover the cluster.",
+        "survey_enabled": True,  # A workflow does not show the surveys of its jobs.
+        "survey_spec": survey_lookup("recover_quorum"),
+        "workflow_nodes": [
+            node("survivors", "decision", job="recovery plan"),
+            node("decision", "recovery", approval="Recover the cluster from this survivor?"),
+            node("recovery", job="recover quorum"),
+        ],
+    },
 ]
 SCHEDULES = [
     {
@@ -193,12 +224,12 @@ def files() -> dict[str, str]:
     made, templates = {}, []
     for name, job in JOBS.items():
         playbook = (job.playbook or name).replace(" ", "_")
-        title = f"{playbook.replace('_', ' ').capitalize()} the cluster" if playbook != "status" else "Show the cluster"
+        verb = {"status": "show", "recover_quorum": "recover"}.get(playbook, playbook)
+        title = f"{verb.replace('_', ' ').capitalize()} the cluster"
         made[f"{playbook}.yml"] = f"{HEAD}- name: {title}\n  ansible.builtin.import_playbook: holdfast.raft.{playbook}\n"
         if job.questions:
             survey = {"name": f"holdfast {playbook.replace('_', ' ')}", "description": "", "spec": [q.spec() for q in job.questions]}
             made[f"surveys/{playbook}.json"] = json.dumps(survey, indent=2) + "\n"
-        lookup = f"{{{{ lookup('ansible.builtin.file', 'surveys/{playbook}.json') | from_json }}}}"
         templates.append(
             {
                 "name": f"holdfast - {name}",
@@ -216,7 +247,7 @@ def files() -> dict[str, str]:
                 "ask_limit_on_launch": False,
                 "timeout": job.timeout,
                 "survey_enabled": bool(job.questions),
-                "survey_spec": lookup if job.questions else {},
+                "survey_spec": survey_lookup(playbook) if job.questions else {},
             }
         )
     about = (

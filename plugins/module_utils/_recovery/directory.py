@@ -98,11 +98,12 @@ class DataDirectory:
 
     def current_copy(self) -> str:
         """Return the newest folder if it has the same log as the directory, or else ""."""
-        for folder in self._folders()[-1:]:
-            with contextlib.suppress(Unreadable):
-                if (log := read_log(folder)) and log == self.log():
-                    return folder
-        return ""
+        return next(filter(self._has_same_log, self._folders()[-1:]), "")
+
+    def _has_same_log(self, folder: str) -> bool:
+        with contextlib.suppress(Unreadable):
+            return (log := read_log(folder)) is not None and log == self.log()
+        return False
 
     def keep_copy(self) -> str:
         """Copy the data into a new folder, and return its path. Raise RaftError if there is too little space."""
@@ -122,8 +123,9 @@ class DataDirectory:
     def move_aside(self) -> str:
         """Move the data into a folder, so that the server starts empty. Return the folder's path."""
         interrupted = self._folders(MOVING)
-        # If the log is readable, the server has run since the interruption, and its files must not be mixed with the moved ones.
-        folder = interrupted.pop() if interrupted and not self.log() else self._new_folder(MOVING)
+        # The server may have run since the interruption. Its new log must not be mixed with the files that were moved.
+        resumes = interrupted and (not self.log() or self._has_same_log(interrupted[-1]))
+        folder = interrupted.pop() if resumes else self._new_folder(MOVING)
         for name in self._entries():
             _move(f"{self.path}/{name}", f"{folder}/{name}")
         for older in interrupted:

@@ -51,3 +51,18 @@ def test_a_managed_servers_paths_follow_its_product(tmp_path: pathlib.Path) -> N
     supervised = located(service_manager="process")
     assert supervised.unit == ""
     assert supervised.commands["stop"].endswith("/opt/holdfast/current/libexec/supervise.py stop --run /run/holdfast/default")
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ('seal "transit" {\n address = "https://a"\n}', True),
+        ('{"seal": [{"awskms": {"region": "a"}}]}', True),
+        ('seal "static" {\n disabled = true\n}\nseal "transit" {}', True),
+        ('seal "transit" {\n disabled = "true"\n}', False),
+        ('# seal "transit" {}\nseal "shamir" {}\ndisable_sealwrap = true', False),
+    ],
+)
+def test_auto_unseal_is_read_from_the_configuration(tmp_path: pathlib.Path, text: str, expected: bool) -> None:
+    (tmp_path / "server.hcl").write_text(text)
+    assert located(f"vault server -config={tmp_path}/server.hcl", service="vault").has_auto_unseal == expected
