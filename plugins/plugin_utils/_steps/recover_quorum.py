@@ -56,7 +56,7 @@ def verify(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
     ids = {host: _report(plan, host)["node_id"] or member["node_id"] for host, member in members.items()}
     urls, survivor = earlier["asked"], earlier["survivor"]
     if earlier["leave_sealed"]:
-        nodes = run_module("raft_info", url=urls)["nodes"]
+        nodes = run_module("raft_info", url=urls, probe=False)["nodes"]
         if sealed := [host for host, node in zip(members, nodes) if node["initialized"] and node["sealed"]]:
             raise RaftError(
                 f"The recovery is waiting for the key holders to unseal {', '.join(sealed)}. Each of them runs the playbook "
@@ -64,7 +64,7 @@ def verify(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
                 "Then run this playbook again"
             )
     run_module("raft_peer", url=urls, node_ids=[survivor["node_id"]], wait_timeout=plan.variables.number("holdfast_wait_timeout", 120))
-    info = run_module("raft_info", url=urls)
+    info = run_module("raft_info", url=urls, probe=False)
     found = {member["node_id"]: member["address"] for member in info["members"]}
     moved = earlier["stage"] == "recover" and endpoint(found.get(survivor["node_id"], "")) != endpoint(survivor["address"])
     if moved or not found or set(found) - set(ids.values()):
@@ -170,7 +170,7 @@ def _find_leader(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.H
     Only a server's own claim counts, because OpenBao and Vault keep naming the old leader after quorum loss.
     """
     urls = {member.url: host for host, member in plan.servers(host.name for host in hosts).items()}
-    nodes = run_module("raft_info", url=list(urls), timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
+    nodes = run_module("raft_info", url=list(urls), probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
     for host, node in zip(hosts, nodes):
         if node["reachable"] and node["storage_type"] not in ("", "raft"):
             raise Refused(f"{host.name} keeps its data in {node['storage_type']} storage, and this playbook recovers only Raft storage")
@@ -182,7 +182,7 @@ def _find_leader(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.H
             )
     named = sorted({url(node["leader_address"]) for node in nodes if node["leader_address"]} - set(urls))
     if named and not any(node["is_leader"] for node in nodes):
-        nodes = run_module("raft_info", url=named, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
+        nodes = run_module("raft_info", url=named, probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
     # If the old cluster leads next to a recovered one, the old leader is the one to report.
     leaders = [urls.get(node["url"], node["url"]) for node in nodes if node["is_leader"]]
     recovered = {name for host in hosts if host.unfinished for name in host.membership}
