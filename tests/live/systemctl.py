@@ -59,7 +59,7 @@ if verb == "show":
     print(f"ActiveState={'active' if running() else 'inactive'}")
     print(f"MainPID={running()}")
     print(f"ExecStart={{ path={program} ; argv[]={program} server -config={configuration} ; ignore_errors=no }}")
-    print(f"UnitFileState={'disabled' if disabled.exists() else 'enabled'}")
+    print(f"UnitFileState={'' if not configuration.exists() else 'disabled' if disabled.exists() else 'enabled'}")
 elif verb == "is-enabled":
     print("disabled" if disabled.exists() else "enabled")
     sys.exit(disabled.exists())
