@@ -148,6 +148,12 @@ copy:
   returned: success
   type: str
   sample: /var/lib/holdfast/default/before-recovery-20260101T120000Z
+old_position:
+  description: The last term and index of the log in the newest folder C(before-recovery-TIME), or zeros.
+  returned: success
+  type: list
+  elements: int
+  sample: [3, 630]
 recovery:
   description: The record of the last recovery that kept this server's data, or null. C(position) is the term and index before it.
   returned: success
@@ -225,6 +231,7 @@ class Host:
             "size": self._data.size(),
             "free": self._data.free(),
             "copy": self._data.current_copy(),
+            "old_position": list(self._data.old_position()),
             "recovery": self._data.record(),
             "peers_pending": self._data.has_peers(),
         }

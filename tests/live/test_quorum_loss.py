@@ -29,7 +29,7 @@ CONFIRMED = ("-e", "holdfast_confirm=production")
 
 @pytest.fixture
 def cluster(tmp_path: pathlib.Path) -> t.Iterator[LocalCluster]:
-    found = LocalCluster(tmp_path / "state", str(release(os.environ["BAO_BIN"], tmp_path)))
+    found = LocalCluster(tmp_path, str(release(os.environ["BAO_BIN"], tmp_path)))
     found.variables = {"holdfast_node_storage_settings": FAST}
     yield found
     found.archive, found.inventory = "", None

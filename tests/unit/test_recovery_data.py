@@ -167,6 +167,17 @@ def test_an_interrupted_copy_or_move_loses_nothing(
     assert limit > 4
 
 
+def test_new_files_never_replace_those_of_an_interrupted_move(data: pathlib.Path) -> None:
+    original, interrupted = contents(data), data / "before-recovery-20260101T000000Z.moving"
+    interrupted.mkdir()
+    for name in ("raft", "identity"):
+        (data / name).rename(interrupted / name)
+    (data / "raft").mkdir()
+    (data / "raft" / "newest").write_bytes(b"new")
+    directory.DataDirectory(str(data)).move_aside()
+    assert sorted(map(contents, data.glob("before-*Z")), key=len) == [{"raft/newest": b"new"}, original]
+
+
 def test_a_copy_needs_free_space(data: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(directory, "SPARE_BYTES", shutil.disk_usage(data).total)
     with pytest.raises(Exception, match="MiB more free space"):
@@ -195,6 +206,7 @@ def test_the_module_moves_data_once_and_not_in_check_mode(module: t.Callable[...
     assert (predicted["last_term"], predicted["last_index"]) == as_the_server_reads(data).position
     moved = module(state="moved")
     assert (moved["members"], moved["node_id"], contents(pathlib.Path(moved["copy"]))) == ([], "n1", original)
+    assert moved["old_position"] == [predicted["last_term"], predicted["last_index"]]
     assert not module(state="moved")["changed"]
 
 

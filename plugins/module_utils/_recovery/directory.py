@@ -26,7 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import remove
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery import bolt, wal
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import RaftLog, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable
 
 # Other files stay in place: the directory of an unmanaged server may also hold its certificates, and `node-id` keeps its name.
 DATA = ("raft", bolt.STATE, "identity")
@@ -123,14 +123,26 @@ class DataDirectory:
     def move_aside(self) -> str:
         """Move the data into a folder, so that the server starts empty. Return the folder's path."""
         interrupted = self._folders(MOVING)
-        # The server may have run since the interruption. Its new log must not be mixed with the files that were moved.
-        resumes = interrupted and (not self.log() or self._has_same_log(interrupted[-1]))
-        folder = interrupted.pop() if resumes else self._new_folder(MOVING)
+        folder = interrupted.pop() if interrupted and self._can_resume(interrupted[-1]) else self._new_folder(MOVING)
         for name in self._entries():
             _move(f"{self.path}/{name}", f"{folder}/{name}")
         for older in interrupted:
             self._complete(older)
         return self._complete(folder)
+
+    def _can_resume(self, folder: str) -> bool:
+        """Return whether an interrupted move can continue. If the server has run since, its new files must not replace the moved ones."""
+        in_both = [f"{self.path}/{name}" for name in self._entries() if os.path.lexists(f"{folder}/{name}")]
+        being_copied = all(os.path.islink(path) or os.path.ismount(path) for path in in_both)
+        return being_copied and (not self.log() or self._has_same_log(folder))
+
+    def old_position(self) -> Position:
+        """Return the position of the log in the newest folder, or zeros if there is none that can be read."""
+        for folder in self._folders()[-1:]:
+            with contextlib.suppress(Unreadable):
+                if log := read_log(folder):
+                    return log.position
+        return Position(0, 0)
 
     def record(self) -> Record | None:
         """Return the record of the newest recovery that this server survived."""
@@ -161,7 +173,7 @@ class DataDirectory:
         ]
 
     def _folders(self, suffix: str = "") -> list[str]:
-        return sorted(glob.glob(f"{glob.escape(self.path)}/{FOLDER}*Z{suffix}"))
+        return sorted(path for path in glob.glob(f"{glob.escape(self.path)}/{FOLDER}*Z{suffix}") if not os.path.islink(path))
 
     def _records(self) -> list[str]:
         return [f"{folder}/{RECORD}" for folder in self._folders() if os.path.exists(f"{folder}/{RECORD}")]
@@ -186,6 +198,8 @@ class DataDirectory:
 def _copy(source: str, target: str) -> None:
     """Copy a file or a directory durably, with its mode and owner. A symbolic link is copied as the data that it points to."""
     status = os.stat(source)
+    if os.path.islink(target):  # The server's account can write here, and must not redirect what root writes.
+        os.unlink(target)
     if stat.S_ISDIR(status.st_mode):
         os.makedirs(target, 0o700, exist_ok=True)
         for name in set(os.listdir(source)) - {LOST_AND_FOUND}:

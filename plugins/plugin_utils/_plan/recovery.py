@@ -38,6 +38,7 @@ class Host:
     size: int = 0
     free: int = 0
     copied: bool = False
+    old_position: Position = Position(0, 0)  # noqa: RUF009
     recovery: Record | None = None
     peers_pending: bool = False
     listening: tuple[str, ...] = ()
@@ -93,6 +94,7 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
             "unseal them; the playbook status shows how. If they cannot elect a leader because their addresses have changed, set "
             "holdfast_recover_despite_quorum=true"
         )
+    _check_old_data(wanted, survivor)
     _check_space(wanted, survivor)
     return Decision("recover", survivor, tuple(host for host in hosts if host.reached and host != survivor), _absent(hosts, survivor))
 
@@ -163,6 +165,16 @@ def _available_voters(hosts: t.Sequence[Host], holders: t.Sequence[Host], surviv
     running = set(survivor.listening) - {host.node_id for host in hosts if host.reached}
     able = running | {host.node_id for host in holders if not host.removed}
     return [node_id for node_id, votes in survivor.membership.items() if votes and node_id in able]
+
+
+def _check_old_data(wanted: t.Sequence[Host], survivor: Host) -> None:
+    """Refuse if an interrupted run has moved a better log aside. That happens if its own survivor was lost afterwards."""
+    for host in wanted:
+        if not host.members and host.old_position > survivor.position and survivor.recovery is None:
+            raise Refused(
+                f"The newest folder before-recovery-TIME in the data directory of {host.name} has newer writes than {survivor.name}. "
+                "Stop that server, move the folder's content back into the data directory, and run again"
+            )
 
 
 def _check_space(wanted: t.Sequence[Host], survivor: Host) -> None:

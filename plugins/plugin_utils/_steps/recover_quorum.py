@@ -142,6 +142,7 @@ def _hosts(plan: Plan) -> list[recovery.Host]:
                 installed=report["installed"] or not plan.service,  # The playbook installs a managed server.
                 position=Position(report["last_term"], report["last_index"]),
                 members=tuple(Peer(**peer) for peer in report["members"]),
+                old_position=Position(*report["old_position"]),
                 copied=bool(report["copy"]),
                 listening=tuple(report.get("listening", ())),
                 **{name: report[name] for name in ("cluster_id", "removed", "damage", "size", "free", "recovery", "peers_pending")},

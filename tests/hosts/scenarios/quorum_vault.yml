@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: for Vault (or OpenBao), two of three hosts are destroyed under load, one is replaced by a bare machine, and the cluster is recovered from the third
+about: for Vault (or OpenBao), two of three hosts are destroyed under load, one is replaced by a bare machine, and the third recovers the cluster
 outage: .inf
 steps:
   - release: live

@@ -69,6 +69,7 @@ REFUSALS = {
     "no service": ([log("a", installed=False)], "", "a has data, but no service"),
     "two clusters": ([log("a", cluster_id="x"), log("b", cluster_id="y")], "", "a of x, b of y"),
     "the best one would be removed": ([log("a", members=FIVE), log("b", 2, 101, FIVE, lost=True)], "", "Take it out of holdfast_remove"),
+    "a better log was moved aside": ([lost("a"), empty("b", old_position=Position(2, 101)), log("c")], "", "of b has newer writes than c"),
     "no space for the copy": ([log("a", size=9, free=8)], "", "a needs 1 MiB more"),
     "no space to join": ([log("a", size=9, free=9), empty("b", free=8)], "", "b needs 1 MiB more"),
     "the old majority leads": ([log("a", 3, 110, "a", **record("bc")), log("b"), log("c")], "b", "b leads the old cluster"),
