@@ -59,12 +59,14 @@ if verb == "show":
     print(f"ActiveState={'active' if running() else 'inactive'}")
     print(f"MainPID={running()}")
     print(f"ExecStart={{ path={program} ; argv[]={program} server -config={configuration} ; ignore_errors=no }}")
-    print(f"UnitFileState={'disabled' if disabled.exists() else 'enabled'}")
+    print(f"UnitFileState={'' if not configuration.exists() else 'disabled' if disabled.exists() else 'enabled'}")
 elif verb == "is-enabled":
     print("disabled" if disabled.exists() else "enabled")
     sys.exit(disabled.exists())
 elif verb == "disable":
     disabled.touch()
+elif verb == "enable":
+    disabled.unlink(missing_ok=True)
 elif verb == "reload":
     os.kill(running() or sys.exit("it is not running"), signal.SIGHUP)
 elif verb in ("start", "stop", "restart"):
