@@ -82,7 +82,7 @@ class TimedOut(RaftError):
 
 
 class Refused(RaftError):
-    """An operation was not attempted, because it is unsafe or concerns another cluster."""
+    """An operation was declined or given up, because it is unsafe, cannot be confirmed, or concerns another cluster."""
 
 
 class SharesRefused(RaftError):

@@ -180,7 +180,8 @@ class Node:
     If the request failed, `error` is set, and only two other fields are meaningful:
 
     - `untrusted`: a certificate was rejected, so retrying cannot help.
-    - `silent`: nothing is listening, or the listener does not speak TLS.
+    - `silent`: no HTTP response arrived, because the connection was refused, timed out, was reset or does not use TLS. The server may
+      still be running.
     """
 
     url: str

@@ -32,7 +32,10 @@ Blocks = t.Dict[str, Block]  # by type of seal
 
 
 class HostSeal(t.TypedDict):
-    """A host's current and desired seal blocks. `wanted` is None if the seal is configured by other means."""
+    """A host's current and desired seal blocks. `wanted` is None if the seal is configured by other means.
+
+    `missing` lists the settings that the desired seal needs and does not have.
+    """
 
     configured: Blocks
     wanted: Blocks | None

@@ -58,7 +58,7 @@ INSTEAD = {
 
 
 def check_storage(cluster: Cluster) -> None:
-    """Raise Refused if the data is not in Raft, the only storage with snapshots. Unreachable servers are skipped."""
+    """Raise Refused unless the first server that responds uses Raft, the only storage with a snapshot API. Do nothing if none responds."""
     for url in cluster.urls:
         with contextlib.suppress(ApiError, Unreachable):
             kind = str(Client(url, cluster.settings).get("sys/seal-status").body.get("storage_type") or "raft")

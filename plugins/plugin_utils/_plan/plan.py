@@ -30,10 +30,8 @@ class Plan:
     """The inventory and variables of one playbook run.
 
     `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are still in the play,
-    which are
-    fewer than the group with --limit. `initial_hosts` lists the hosts that the play started with. In the step `end`, `result` is the
-    result of
-    the task that made the changes.
+    which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play started with. In the step `end`, `result` is
+    the result of the task that made the changes.
     """
 
     playbook: str

@@ -164,7 +164,7 @@ async def open_keyring(storage: Backend, used: Seal) -> Keyring:
     try:
         return Keyring.open(root_key, keyring.value)
     except BarrierError as error:
-        raise ApiError(500, f"the keyring cannot be decrypted with the stored root key: {error}") from None
+        raise ApiError(500, f"the keyring cannot be opened with the stored root key: {error}") from None
 
 
 async def unseal_after_join(

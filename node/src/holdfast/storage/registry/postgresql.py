@@ -74,7 +74,10 @@ class PostgresConfig:
         return PostgresConfig(replace(self.settings, ha_table=""))
 
     def shared(self, raft: RaftStorage) -> FencedTable:
-        """Return the shared table, which only the leader of `raft` may write. See `ShareableConfig.shared`."""
+        """Return the PostgreSQL table that holds all servers' data when Raft only elects the leader (`ha_storage`).
+
+        Only the leader of `raft` may write to it.
+        """
         from holdfast.storage.shared import leadership_getter
 
         return self.table(leadership_getter(raft))
