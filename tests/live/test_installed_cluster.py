@@ -164,8 +164,12 @@ def test_recovery_from_permanent_quorum_loss(cluster: Installed) -> None:
     left = cluster.leader()
     (lost,) = (host for host, node_id in cluster.hosts.items() if node_id in cluster.members() and host != left)
     cluster.systemctl("stop", lost)
-    done = cluster.play("status", "-e", "holdfast_wait_timeout=5")
-    assert (done.status, "Without a majority no leader can be elected" in done.text) == (2, True), done.text
+    for _attempt in range(30):  # The leader needs a moment to notice that it is alone.
+        done = cluster.play("status")
+        if "docs/quorum-loss.md" in done.text:
+            break
+    assert (done.status, f"{lost} at {cluster.urls[lost]} is stopped" in done.text) == (2, True), done.text
+    assert "no leader until a quorum of voters is back. If that is impossible, see docs/quorum-loss.md" in done.text, done.text
     cluster.systemctl("stop", left)
     unit = cluster.place / "units" / left
     (sample,) = blocks("json", "quorum-loss.md")

@@ -19,7 +19,7 @@ import requests
 from local_cluster import ROOT, LocalCluster
 
 HOSTS = ("n1", "n2", "n3")
-PATIENCE_S = int(os.environ.get("PAT", 90))
+PATIENCE_S = 90
 
 
 class Report(t.NamedTuple):

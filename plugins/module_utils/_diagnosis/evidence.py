@@ -24,12 +24,19 @@ class Probe:
     - `port`: `refused` means that the host is up and nothing listens. `silent` means that the host was not reached.
     - `certificate_expiry`, `certificate_names`: of the certificate that the listener presents. The expiry is a Unix time.
     - `free_bytes`: the free space for data, from the server's metrics.
+    - `behind`: the server responds, and has not applied the leader's latest log entry.
     """
 
     port: Port = "open"
     certificate_expiry: float | None = None
     certificate_names: t.Sequence[str] = ()
     free_bytes: float | None = None
+    behind: bool = False
+
+
+def lagging(member: Server) -> Server:
+    """Return a copy of a member that is marked as not receiving the log."""
+    return dataclasses.replace(member, behind=True, healthy=False)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -183,21 +190,22 @@ class Evidence:
 
     @functools.cached_property
     def servers(self) -> list[ServerFacts]:
-        view = self.observed.view
-        # Without an inventory, OpenBao and Vault are assumed to come from their own packages.
+        return [self._facts(expected, node) for expected, node in zip(self.expected, self.nodes)]
+
+    def _facts(self, expected: Expected, node: Node) -> ServerFacts:
+        view, probe = self.observed.view, self.observed.probes.get(node.url, Probe())
+        member = view.meant(expected.report.node_id or expected.node_id, expected.url, expected.cluster_addr) if view else None
         word = KINDS.get(self.product, HOLDFAST).word
+        # Without an inventory, OpenBao and Vault are assumed to come from their own packages.
         assumed = word if not self.has_inventory and word != HOLDFAST.word else ""
-        return [
-            ServerFacts(
-                expected=expected,
-                node=node,
-                probe=self.observed.probes.get(node.url, Probe()),
-                member=view.meant(expected.report.node_id or expected.node_id, expected.url, expected.cluster_addr) if view else None,
-                service=expected.service or assumed,
-                unit=expected.service or word,
-            )
-            for expected, node in zip(self.expected, self.nodes)
-        ]
+        return ServerFacts(
+            expected=expected,
+            node=node,
+            probe=probe,
+            member=lagging(member) if member and probe.behind else member,
+            service=expected.service or assumed,
+            unit=expected.service or word,
+        )
 
     @property
     def managed(self) -> bool:

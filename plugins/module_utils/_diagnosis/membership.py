@@ -111,13 +111,11 @@ def old_address(evidence: Evidence, server: ServerFacts) -> Fault | None:
 
 def no_log(_evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a member that responds, but that the leader's log does not reach."""
-    if server.member is None or not server.member.behind:
+    if not (server.member.behind if server.member else server.probe.behind):
         return None
-    return Fault(
-        server.name,
-        f"{server.label} responds, but does not receive the Raft log",
-        f"Let the leader reach its cluster address, {server.member.address}: open that port in the firewall",
-    )
+    address = f", {server.member.address}" if server.member else ""
+    remedy = f"Let the leader reach its cluster address{address}: open that port in the firewall"
+    return Fault(server.name, f"{server.label} responds, but does not receive the Raft log", remedy)
 
 
 def unhealthy(evidence: Evidence, server: ServerFacts) -> Fault | None:

@@ -17,10 +17,10 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, lagging
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.risks import RECENT_ELECTION_S
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509
@@ -86,17 +86,21 @@ def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], ti
 
 
 def _with_replication(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float) -> Observation:
-    """Mark the voters that respond and have not applied the leader's latest entry."""
+    """Mark the servers that respond and have not applied the leader's latest entry.
+
+    They are checked by API address, because a member whose cluster address has changed is listed without one.
+    """
     assert observed.view is not None
     urls = {node.url for node in nodes if node.reachable and not node.sealed and node.cluster_id in ("", observed.cluster_id)}
     urls |= {url for url, probe in observed.probes.items() if probe.port == "open"} - {node.url for node in nodes}
-    running = tuple(member for member in observed.view.servers if member.api_address.rstrip("/") in urls)
+    addresses = ClusterView(tuple(Server(url, "", voter=True, api_address=url) for url in urls))
     try:
-        checked = replication.proven(cluster, dataclasses.replace(observed.view, servers=running), write=False, timeout=timeout)
+        behind = {row.node_id for row in replication.proven(cluster, addresses, write=False, timeout=timeout).servers if row.behind}
     except RaftError:  # The leader has just changed.
         return observed
-    servers = tuple(checked.get(member.node_id) or member for member in observed.view.servers)
-    return dataclasses.replace(observed, view=dataclasses.replace(observed.view, servers=servers))
+    servers = tuple(lagging(member) if member.api_address.rstrip("/") in behind else member for member in observed.view.servers)
+    probes = {url: dataclasses.replace(probe, behind=url in behind) for url, probe in observed.probes.items()}
+    return dataclasses.replace(observed, view=dataclasses.replace(observed.view, servers=servers), probes=probes)
 
 
 def _with_metrics(observed: Observation, settings: Settings, nodes: t.Sequence[Node], leader: Node) -> Observation:

@@ -124,7 +124,7 @@ def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
 def is_healthy(evidence: Evidence, findings: t.Sequence[Finding], node_id: str) -> bool | None:
     """Return whether a member is in service, or None if that is unknown."""
     member = evidence.observed.view.get(node_id) if evidence.observed.view else None
-    server = next((server for server in evidence.servers if member and server.member == member), None)
+    server = next((server for server in evidence.servers if server.member and server.member.node_id == node_id), None)
     if member is None or server is None:
         return member.healthy if member else None
     if any(finding.server == server.name and finding.rule in OUT_OF_SERVICE for finding in findings):

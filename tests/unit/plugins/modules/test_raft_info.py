@@ -88,7 +88,7 @@ def test_each_problem_is_reported_once(lab: Lab) -> None:
     assert lab.nodes["n2"].url in problem
     new = lab.node("n4")
     urls = [lab.nodes[name].url for name in ("n1", "n3", "n4")]
-    assert run(lab.params(cluster, url=urls))["problems"] == [f"{new.url} is not initialised", "the server n2 is not healthy"]
+    assert run(lab.params(cluster, url=urls))["problems"] == ["the server n2 is not healthy", f"{new.url} is not initialised"]
 
 
 @pytest.mark.parametrize("forgetful", [False, True])

@@ -79,8 +79,12 @@ def test_deferred_restarts_are_not_validated(build: Build) -> None:
 def test_the_cluster_state_is_returned_when_there_is_nothing_to_do(build: Build) -> None:
     """The playbook shows it without further requests."""
     result = build.run()
-    info = run_module(raft_info.main, {"url": result["asked"], "ca_cert": build.ca, "token_file": str(build.keys)})
+    info = run_module(raft_info.main, {"url": result["asked"], "ca_cert": build.ca, "token_file": str(build.keys), "read_metrics": False})
     assert result["settled"]
+    for found in (result["info"], info):  # These depend on the moment of the call.
+        del found["observed"]["time"]
+        for node in found["nodes"]:
+            del node["clock_offset"]
     assert result["info"] == {name: value for name, value in info.items() if name != "changed"}
     build.pending("n2")
     assert "info" not in build.run()

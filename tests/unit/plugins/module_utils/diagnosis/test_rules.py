@@ -151,6 +151,16 @@ CASES = {
     "unhealthy": ({"n3": {"member": {"healthy": False}}}, ["unhealthy n3"], []),
     "moved": ({"n3": MOVED}, ["old_address n3"], ["build"]),
     "moved, on OpenBao": ({"product": "OpenBao", "n3": MOVED}, ["old_address n3"], [LEAVE, "systemctl stop openbao", MOVE, "build"]),
+    "moved, while autopilot calls it healthy": (
+        {**VAULT, "n3": {"member": {"api_address": "", "address": "10.9.9.9:8201"}, "probe": {"behind": True}}},
+        ["old_address n3"],
+        ["ansible localhost -m holdfast.raft.raft_peer", "systemctl stop vault", MOVE, "systemctl start vault", "ansible localhost"],
+    ),
+    "no log, and no member to match": (
+        {"inventory": False, "n3": {"member": {"api_address": ""}, "probe": {"behind": True}}},
+        [f"no_log {URL['n3']}"],
+        [],
+    ),
     "locked out": ({"n3": {**BEHIND, "report": {"log": ["remote error: tls: unrecognized name"]}}}, ["locked_out n3"], REJOIN),
     "one of three has no vote": ({"n3": NON_VOTER}, ["needed_vote n3"], ["build"]),
     "one of three has no vote, without an inventory": ({"inventory": False, "n3": NON_VOTER}, ["two_voters "], []),

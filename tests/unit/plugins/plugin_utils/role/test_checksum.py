@@ -29,7 +29,7 @@ RIGHT, WRONG = (hashlib.sha256(content).hexdigest() for content in (b"release", 
         ("sha256:URL", f"{RIGHT}  vault.zip\n", "has no checksum for bao.zip"),
         ("sha256:URL.missing", "", "the checksum file cannot be downloaded"),
         (RIGHT, "", "names no known algorithm"),
-        (f"sha256:{RIGHT[:-1]}", "", "has 64 hexadecimal digits"),
+        (f"sha256:{RIGHT[:-1]}", "", "must have 64 hexadecimal digits"),
     ],
 )
 def test_the_checksum_is_verified(tmp_path: pathlib.Path, checksum: str, listed: str, error: str) -> None:
