@@ -201,7 +201,9 @@ async def test_a_damaged_wal_or_snapshot_is_refused_with_a_clear_error(group: Gr
     snapshot = next(raft.glob("snap-*.state"))
     good = snapshot.read_bytes()
     snapshot.write_bytes(good[:30] + b"\xff" + good[31:])
-    with pytest.raises(StorageError, match=rf"the snapshot cannot be loaded: {snapshot.name}.*do not wipe it"):
+    with pytest.raises(
+        StorageError, match=rf"the snapshot cannot be loaded: the state file {snapshot.name}.*do not wipe it"
+    ):
         await group.storage("n1").start()
     snapshot.write_bytes(good)
     segment = raft / writer.segment_name(1)

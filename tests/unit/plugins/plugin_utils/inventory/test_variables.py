@@ -91,11 +91,11 @@ def test_job_results_do_not_affect_later_jobs() -> None:
         assert name not in known()
         assert name not in inventory
         assert variable_errors({name: "https://10.0.0.1:8200"}) == []
-    assert set(re.findall(r'given\.\w+\("(holdfast_result_\w+)"', SOURCES)) == {"holdfast_result_snapshot"}
+    assert set(re.findall(r'(?:given|variables)\.\w+\("(holdfast_result_\w+)"', SOURCES)) == {"holdfast_result_snapshot"}
 
 
 def test_every_variable_of_the_playbooks_is_documented() -> None:
-    read = set(re.findall(r'given\.\w+\("(holdfast_\w+)"', SOURCES))
+    read = set(re.findall(r'(?:given|variables)\.\w+\("(holdfast_\w+)"', SOURCES))
     used = {*read, *re.findall(r"(?<![\w.])holdfast_[a-z_]+", PLAYBOOKS)} - OWN
     assert used - known() == set()
     roles = {"holdfast_retry_join", "holdfast_environment", "holdfast_extras", "holdfast_release", "holdfast_release_checksum"}
