@@ -42,6 +42,28 @@ options:
     type: bool
     default: true
     version_added: 0.3.0
+  shares:
+    description: Unseal keys or recovery keys to verify. See RV(stored_keys).
+    type: list
+    elements: str
+    version_added: 0.3.0
+  shares_file:
+    description: A file with the keys to verify.
+    type: path
+    version_added: 0.3.0
+  shares_command:
+    description: A command that prints the keys to verify when its last argument is C(read).
+    type: list
+    elements: str
+    version_added: 0.3.0
+  seal_key_file:
+    description: The file with the key of the C(static) seal, to verify.
+    type: path
+    version_added: 0.3.0
+  previous_seal_key_file:
+    description: The file with the previous key of the C(static) seal. It need not exist.
+    type: path
+    version_added: 0.3.0
   status_timeout:
     description: Seconds to wait for a server's status before it counts as unreachable. By default, O(timeout) applies.
     type: float
@@ -178,6 +200,12 @@ not_checked:
   elements: str
   sample: []
   version_added: 0.3.0
+stored_keys:
+  description: The result of M(holdfast.raft.raft_keys_info) for the given keys. Unlike that module, this one never begins a rekey.
+  returned: if keys were given and the membership can be read
+  type: dict
+  sample: {shares: {status: proven, reason: ""}, seal_type: shamir}
+  version_added: 0.3.0
 observed:
   description: The input of the diagnosis, for the playbooks of this collection. Its content may change in any version.
   returned: success
@@ -206,6 +234,9 @@ table:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import info as raft_info
 
 
@@ -216,10 +247,13 @@ def info(module: AnsibleModule) -> dict[str, object]:
         f"; {'the request used the' if settings.token else 'there is no'} token in {place}" if place else _module.from_environment(module)
     )
     options = {name: module.params[name] for name in ("probe", "read_metrics")}
-    return {
-        "changed": False,
-        **raft_info.read(module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0),
-    }
+    result = raft_info.read(module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0)
+    if result["members"] and any(module.params[name] for name in stored_keys.options()):
+        try:
+            result["stored_keys"] = stored_keys.verify(module, lambda: Client(result["leader"], settings), may_begin_rekey=False)
+        except RaftError as exc:
+            result["not_checked"].append(f"the stored keys: {exc}")
+    return {"changed": False, **result}
 
 
 def main() -> None:
@@ -227,6 +261,7 @@ def main() -> None:
         argument_spec={
             **_module.connection(),
             **_module.authentication(),
+            **stored_keys.options(),
             "probe": {"type": "bool", "default": True},
             "read_metrics": {"type": "bool", "default": True},
             "status_timeout": {"type": "float"},

@@ -29,10 +29,6 @@ options:
   seal_key_file:
     description: The file with the key of the C(static) seal.
     type: path
-  try_rekey:
-    description: Whether to begin and cancel a rekey if the keys cannot be tried in any other way.
-    type: bool
-    default: true
   previous_seal_key_file:
     description: The file with the previous seal key, which the servers still have. Ignored if it does not exist.
     type: path
@@ -81,39 +77,15 @@ seal_key_id:
   sample: f309a82d
 """
 
-import os
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import Proof, prove_keys
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    shares, seal_keys, unread = [], [], {}
-    current, previous = module.params["seal_key_file"], module.params["previous_seal_key_file"]
-    try:
-        shares = _module.shares_of(module)
-    except KeyStoreError as exc:
-        unread["shares"] = Proof("unproven", str(exc))
-    try:
-        paths = [current, previous] if previous and os.path.exists(previous) else [current]
-        seal_keys = [seal_key_from_file(path) for path in paths] if current else []
-    except KeyStoreError as exc:
-        unread["seal_key"] = Proof("unproven", str(exc))
-    proofs = prove_keys(
-        _module.cluster_of(module).leader(), shares, seal_keys, may_begin_rekey=module.params["try_rekey"] and not module.check_mode
-    )
-    return {
-        "changed": False,
-        "shares": unread.get("shares", proofs.shares)._asdict(),
-        "seal_key": unread.get("seal_key", proofs.seal_key)._asdict(),
-        "previous_seal_key_needed": proofs.seal_key_index > 0,
-        "seal_type": proofs.seal_type,
-        "seal_key_id": proofs.seal_key_id,
-    }
+    return {"changed": False, **stored_keys.verify(module, _module.cluster_of(module).leader, may_begin_rekey=not module.check_mode)}
 
 
 def main() -> None:
@@ -121,10 +93,7 @@ def main() -> None:
         argument_spec={
             **_module.connection(),
             **_module.authentication(),
-            **_module.shares(),
-            "seal_key_file": {"type": "path", "no_log": False},
-            "previous_seal_key_file": {"type": "path", "no_log": False},
-            "try_rekey": {"type": "bool", "default": True, "no_log": False},
+            **stored_keys.options(),
         },
         supports_check_mode=True,
     )

@@ -188,7 +188,8 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Fault | None:
     if server.node.reachable:
         return None
     remedy = f"{remedies.show_log(server)}. If it hangs, restart it"
-    return Fault(server.name, f"{server.label} does not respond ({server.node.error})", remedy, remedies.restart(evidence, server))
+    error = server.node.error.partition("; the request may")[0]  # Reading a status has no effect.
+    return Fault(server.name, f"{server.label} does not respond ({error})", remedy, remedies.restart(evidence, server))
 
 
 def sealed(evidence: Evidence, server: ServerFacts) -> Fault | None:

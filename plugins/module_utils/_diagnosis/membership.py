@@ -58,8 +58,11 @@ def empty_member(evidence: Evidence, server: ServerFacts) -> Fault | None:
 def not_joined(evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a server of the inventory that has yet to join, or that has left."""
     node, has_leader = server.node, bool(evidence.observed.leader)
-    if node.reachable and node.outside:
-        cause = f"{server.label} {'has not joined the cluster' if node.initialized else 'is not initialised'}"
+    if (node.reachable and node.outside) or (server.empty and not has_leader):
+        state = (
+            "has not joined the cluster" if node.initialized else "is not initialised" if node.reachable else "is stopped and has no data"
+        )
+        cause = f"{server.label} {state}"
         remedy = "Let it join" if has_leader else "Let it join once the cluster has a leader. Run status again when the others are unsealed"
         return Fault(server.name, cause, remedy, remedies.join(evidence, server) if has_leader else [])
     if node.reachable or not evidence.is_no_member(server):

@@ -66,8 +66,6 @@ def wrong_keys(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others
 
 def _tried(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple[str, str, t.Mapping[str, str]]]:
     """Return the name, the place and the proof of each kind of key in the result of raft_keys_info."""
-    if proofs.get("failed"):
-        return []
     tried = [("unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys", stored.shares, proofs["shares"])]
     if stored.seal_key and proofs["seal_type"] == "static":
         tried.append(("seal key", stored.seal_key, proofs["seal_key"]))
@@ -76,8 +74,6 @@ def _tried(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple[str,
 
 def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[str]:
     """Return each kind of stored key that could not be tried, with the reason."""
-    if proofs.get("failed"):
-        return [f"the stored keys: {proofs['msg']}"]
     return [f"the {name}: {proof['reason']}" for name, place, proof in _tried(stored, proofs) if place and proof["status"] == "unproven"]
 
 

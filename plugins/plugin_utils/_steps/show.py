@@ -38,23 +38,20 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     since their API does not reveal a full disk. A host that has not responded would only cause another wait.
     """
     patient = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
-    info = _read(plan, run_module, status_timeout=None if patient else STATUS_TIMEOUT_S)
-    known: PlanResult = {"info": info, "settled": True, **_try_keys(plan, run_module, info)}
-    evidence = gather(plan, info, {**plan.described(), **known})
-    wanted = summary.problems(diagnose(evidence)) or evidence.product != HOLDFAST.name
-    exists = summary.is_built(info, _run_facts(plan, {**plan.described(), "versions": []}, has_shell=False))
-    hosts = [server.name for server in evidence.servers if server.probe.port != "silent"]
-    return {**known, "inspecting": hosts if wanted and exists and plan.variables.flag("holdfast_status_hosts", True) else []}
-
-
-def _try_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> PlanResult:
-    """Try the stored keys without side effects. A command that stores them is not run, because it may prompt or log the access."""
     stored = _stored_keys(plan)
-    stored = dataclasses.replace(stored, shares="") if plan.paths.keys.shares_command else stored
-    if not info["members"] or not (stored.shares or stored.seal_key):
-        return {}
-    proofs = _prove(run_module, stored, url=[info["leader"]], shares_file=stored.shares, shares_command=[], try_rekey=False)
-    return {"wrong_keys": key_summary.wrong_keys(stored, proofs, plan.leave_sealed), "unproven_keys": key_summary.unproven(stored, proofs)}
+    if plan.paths.keys.shares_command:  # It is not run, because it may prompt or log the access.
+        stored = dataclasses.replace(stored, shares="")
+    keys = {"shares_file": stored.shares or None, **_seal_key_options(stored)}
+    info = _read(plan, run_module, status_timeout=None if patient else STATUS_TIMEOUT_S, **keys)
+    known: PlanResult = {"info": info, "settled": True}
+    if proofs := info.get("stored_keys"):
+        known["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
+        known["unproven_keys"] = key_summary.unproven(stored, proofs)
+    evidence = gather(plan, info, {**plan.described(), **known})
+    unexplained = [problem for problem in summary.problems(diagnose(evidence)) if problem.rule != "unreachable"]
+    exists = summary.is_built(info, _run_facts(plan, {**plan.described(), "versions": []}, has_shell=False))
+    wanted = exists and (unexplained or evidence.product != HOLDFAST.name) and plan.variables.flag("holdfast_status_hosts", True)
+    return {**known, "inspecting": [server.name for server in evidence.servers if wanted and server.probe.port != "silent"]}
 
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -110,9 +107,8 @@ def _stored_keys(plan: Plan) -> key_summary.StoredKeys:
     )
 
 
-def _prove(run_module: RunModule, stored: key_summary.StoredKeys, **options: t.Any) -> ModuleResult:
-    seal_keys = {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
-    return run_module("raft_keys_info", tolerate=True, **seal_keys, **options)
+def _seal_key_options(stored: key_summary.StoredKeys) -> Options:
+    return {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
 
 
 def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[list[str], str]:
@@ -126,7 +122,7 @@ def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
     if any(node["is_leader"] for node in info["nodes"]) and plan.paths.certificates.known:
-        proofs = _prove(run_module, stored)
+        proofs = run_module("raft_keys_info", tolerate=True, **_seal_key_options(stored))
     verdict, fault = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
     return [*verdict, *lines], fault
 

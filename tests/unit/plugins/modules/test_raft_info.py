@@ -310,3 +310,13 @@ def test_a_hanging_server_is_waited_for_only_once(lab: Lab) -> None:
         urls = [f"https://127.0.0.1:{silent.getsockname()[1]}", *(node.url for node in lab.nodes.values())]
         result = run(lab.params(cluster, url=urls, timeout=3600, status_timeout=3))
     assert [finding["rule"] for finding in result["findings"]] == ["not_responding", "no_leader"]
+
+
+def test_given_keys_are_verified_without_a_write(lab: Lab) -> None:
+    cluster, other = lab.cluster("n1"), lab.cluster("m1")
+    assert "stored_keys" not in run(lab.params(cluster))
+    for shares, status in ((cluster.shares, "proven"), (other.shares, "wrong")):
+        assert run(lab.params(cluster, shares=shares))["stored_keys"]["shares"]["status"] == status
+    cluster.denied.add(f"{RAFT}/snapshot")
+    assert run(lab.params(cluster, shares=cluster.shares))["stored_keys"]["shares"]["status"] == "unproven"
+    assert {method for method, _path in cluster.authorized} == {"GET"}

@@ -105,6 +105,11 @@ CASES = {
         ["unseal --limit n1"],
     ),
     "an election after the leader has stopped": ({"n1": STOPPED, "observed": NO_LEADER}, ["stopped n1", "no_leader "], ["build"]),
+    "two servers wiped, and the survivor sealed": (
+        {"n1": WIPED, "n2": WIPED, "n3": SEALED, "observed": NO_LEADER},
+        ["not_joined n1", "not_joined n2", "sealed n3"],
+        ["unseal --limit n3"],
+    ),
     "all hosts lost": ({"n1": LOST, "n2": LOST, "n3": LOST, "observed": NO_LEADER}, ["quorum_lost "], []),
     "no survivor": ({"n1": LOST, "n2": WIPED, "n3": EMPTY, "observed": NO_LEADER}, ["quorum_lost "], []),
     "all addresses changed": (

@@ -1,0 +1,46 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The options and the result of a key verification, which raft_keys_info and raft_info share."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import Proof, prove_keys
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
+
+
+def options() -> _module.Spec:
+    """Return the options that name the keys to verify."""
+    return {**_module.shares(), **{name: {"type": "path", "no_log": False} for name in ("seal_key_file", "previous_seal_key_file")}}
+
+
+def verify(module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool) -> dict[str, object]:
+    """Try the keys that the module's options name on the cluster. A key that cannot be read is reported as unproven."""
+    shares, seal_keys, unread = [], [], {}
+    current, previous = module.params["seal_key_file"], module.params["previous_seal_key_file"]
+    try:
+        shares = _module.shares_of(module)
+    except KeyStoreError as exc:
+        unread["shares"] = Proof("unproven", str(exc))
+    try:
+        paths = [current, previous] if previous and os.path.exists(previous) else [current]
+        seal_keys = [seal_key_from_file(path) for path in paths] if current else []
+    except KeyStoreError as exc:
+        unread["seal_key"] = Proof("unproven", str(exc))
+    proofs = prove_keys(leader(), shares, seal_keys, may_begin_rekey)
+    return {
+        "shares": unread.get("shares", proofs.shares)._asdict(),
+        "seal_key": unread.get("seal_key", proofs.seal_key)._asdict(),
+        "previous_seal_key_needed": proofs.seal_key_index > 0,
+        "seal_type": proofs.seal_type,
+        "seal_key_id": proofs.seal_key_id,
+    }
