@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import glob
@@ -17,8 +18,10 @@ from ansible import constants
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import gather, missing_files, needed_files, uninspected
@@ -27,7 +30,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 
 BUILDS = ("build", "grow", "rotate_certificates")
 REMOVING = ("shrink", "recover_quorum")  # The shell file may name a host that has left.
-STATUS_TIMEOUT_S = 2.0  # A dead host must not delay the playbook status for long.
+STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
 PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
 
 
@@ -38,9 +41,7 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     since their API does not reveal a full disk. A host that has not responded would only cause another wait.
     """
     patient = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
-    stored = _stored_keys(plan)
-    if plan.paths.keys.shares_command:  # It is not run, because it may prompt or log the access.
-        stored = dataclasses.replace(stored, shares="")
+    stored = _keys_without_prompt(plan)
     keys = {"shares_file": stored.shares or None, **_seal_key_options(stored)}
     info = _read(plan, run_module, status_timeout=None if patient else STATUS_TIMEOUT_S, **keys)
     known: PlanResult = {"info": info, "settled": True}
@@ -105,6 +106,15 @@ def _stored_keys(plan: Plan) -> key_summary.StoredKeys:
         ca_key=ca_key if os.path.isfile(ca_key) else "",
         old_keys=paths.old_keys if glob.glob(f"{glob.escape(paths.old_keys)}/*") else "",
     )
+
+
+def _keys_without_prompt(plan: Plan) -> key_summary.StoredKeys:
+    """Return the stored keys, without unseal keys that need a command or GnuPG. Those may prompt, or log the access."""
+    stored, readable = _stored_keys(plan), False
+    if stored.shares and not plan.paths.keys.shares_command:
+        with contextlib.suppress(KeyStoreError):
+            readable = not pgp.is_message(from_file(stored.shares))
+    return stored if readable else dataclasses.replace(stored, shares="")
 
 
 def _seal_key_options(stored: key_summary.StoredKeys) -> Options:

@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, restore, shrink, snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, restore, show, shrink, snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
 
 URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
@@ -311,3 +311,18 @@ def test_the_restart_lock_names_the_run_and_outlasts_another_run(given: dict[str
 @pytest.mark.parametrize(("given", "shares_file"), [({}, "/home/ada/prod/secrets/init.json"), ({"holdfast_leave_sealed": True}, "")])
 def test_joining_servers_get_no_keys_if_the_key_holders_unseal(given: dict[str, t.Any], shares_file: str) -> None:
     assert build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
+
+
+@pytest.mark.parametrize(
+    ("content", "given", "tried"),
+    [
+        ("{}", {}, True),
+        ("{}", {"holdfast_token": "s.x"}, True),
+        ("{}", {"holdfast_shares_command": "pass"}, False),
+        ("-----BEGIN PGP MESSAGE-----\n", {}, False),
+    ],
+)
+def test_status_tries_only_keys_that_need_no_prompt(tmp_path: pathlib.Path, content: str, given: dict[str, str], tried: bool) -> None:
+    path = tmp_path / "init.json"
+    path.write_text(content)
+    assert show._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (str(path) if tried else "")
