@@ -9,6 +9,8 @@ holdfast_node_tls_cert_src: "{{ holdfast_tls_cert | default(holdfast_plan.certif
 holdfast_node_tls_key_src: "{{ holdfast_tls_key | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.key', true) }}"
 holdfast_node_seal_key_src: "{{ holdfast_plan.seal_key }}"
 holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
+# The operator's name, which other runs see while this one holds the restart lock.
+_hf_user: "{{ lookup('ansible.builtin.env', 'USER') }}"
 # This host's server, and the settings that may differ between hosts.
 _hf_me: "{{ holdfast_plan.members[inventory_hostname] }}"
 _hf_service: "{{ holdfast_service | default(holdfast_plan.service, true) }}"

@@ -515,6 +515,8 @@ SPEC = {
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     """Bring the node to the requested state and return the module's result. Raises RaftError."""
     state = module.params["state"]
+    if state == "configured" and not (module.params["node_id"] and module.params["api_addr"]):
+        raise RaftError("state=configured needs the options node_id and api_addr")
     os.umask(0o022)  # root's umask could make new directories unreadable for the server's account
     node = Node(module, dry=module.check_mode or state == "planned")
     if state == "absent":
@@ -534,7 +536,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def main() -> None:
-    needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "configured", "planned", "restarted")]
+    needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "planned", "restarted")]
     module = AnsibleModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
     try:
         tidy(module.params)

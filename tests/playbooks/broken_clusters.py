@@ -10,6 +10,7 @@ import pathlib
 import resource
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -46,6 +47,9 @@ class Operator:
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
         return subprocess.run(words, env=self._environment, cwd=self._directory, text=True, check=False, **streams)
 
+    def types(self, command: str) -> subprocess.CompletedProcess[str]:
+        return self._run(["sh", "-ec", command])
+
     def status(self, *arguments: str) -> Report:
         done = self._run([*self._status(), *arguments])
         commands = done.stdout.partition("\nnext:\n")[2].partition(": Fail when something is wrong")[0].splitlines()
@@ -62,7 +66,7 @@ class Operator:
     def follows(self, report: Report) -> None:
         """Run the printed commands, and wait until `status` succeeds."""
         for command in report.commands:
-            done = self._run(["sh", "-ec", command])
+            done = self.types(command)
             assert done.returncode == 0, f"{report.text}\n$ {command}\n{done.stdout}"
         deadline = time.monotonic() + PATIENCE_S
         while not (after := self.status()).healthy:
@@ -149,3 +153,14 @@ class Victim:
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def unreachable(self, host: str) -> t.Iterator[None]:
+        """Let connections to a stopped server's API time out, as if its host were gone. A full backlog drops them."""
+        with contextlib.ExitStack() as sockets:
+            address = sockets.enter_context(socket.create_server(("127.0.0.1", self.port(host)), backlog=0)).getsockname()
+            for _number in range(3):
+                waiting = sockets.enter_context(socket.socket())
+                waiting.setblocking(False)
+                waiting.connect_ex(address)
+            yield

@@ -85,6 +85,7 @@ def test_a_stopped_leader_is_started(victim: Victim) -> None:
 @gate
 def test_a_hanging_server_is_restarted(victim: Victim) -> None:
     with victim.hanging(victim.follower()):
+        wait_for(lambda: victim.operator.finds("does not respond").commands)  # Autopilot notices it after ten seconds.
         report = victim.operator.finds("does not respond")
     victim.operator.follows(report)
 
@@ -100,6 +101,33 @@ def test_a_member_that_came_back_empty_joins_again(victim: Victim) -> None:
     victim.wipe(host)
     victim.supervisor("again", host)
     victim.operator.repairs("is a member, but it has no data")
+
+
+@gate
+def test_a_server_with_a_damaged_log_joins_again(victim: Victim) -> None:
+    host = victim.follower()
+    victim.cluster.stop(host)
+    raft = victim.root / "lib" / host / "raft"
+    with open(min(raft.glob("wal-*"), default=raft / "raft.db"), "r+b") as log:
+        log.seek(0 if product(victim) != "holdfast" else 600)
+        log.write(b"\xff" * (8192 if product(victim) != "holdfast" else 64))
+    with pytest.raises(subprocess.CalledProcessError):
+        victim.supervisor("again", host)
+    victim.operator.repairs("its data is damaged")
+
+
+@gate
+def test_a_stopped_server_is_started_while_another_host_is_dead(victim: Victim) -> None:
+    leader = victim.leader()
+    dead, stopped = (host for host in HOSTS if host != leader)
+    for host in (dead, stopped):
+        victim.cluster.stop(host)
+    with victim.unreachable(dead):
+        wait_for(lambda: "no leader until" in victim.operator.status().text)
+        (command,) = victim.operator.status().commands
+        assert victim.operator.types(command).returncode == 0
+        assert "only if" in victim.operator.finds("cannot be reached").commands[0]
+    victim.operator.repairs("is stopped")
 
 
 @gate

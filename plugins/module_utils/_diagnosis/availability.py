@@ -11,20 +11,24 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, on_host, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, on_host, only_if, playbook
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 
 MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this size.
 SPARE_DESCRIPTORS = 8
 ENOUGH_DESCRIPTORS = 65536
 NO_QUORUM = "The cluster has no leader until a quorum of voters is back. If that is impossible, see docs/quorum-loss.md"
+EXIT_LINES = 8  # the last log lines of a server that has exited, including those that systemd adds
 MAX_QUOTE = 300  # characters of a log line
 
 
 def not_initialized(evidence: Evidence) -> t.Iterator[Fault]:
     """Find a cluster whose servers all run without data."""
     if all(node.reachable and not node.initialized for node in evidence.nodes):
-        if evidence.managed:
+        if evidence.controller.has_keys:
+            cause = "no server is initialised, although this controller has the cluster's keys: the servers have lost their data"
+            yield Fault("", cause, 'Bring their data directories back, or follow "Recover from a snapshot" in docs/quorum-loss.md')
+        elif evidence.managed:
             yield Fault("", "no server is initialised", "Build the cluster", [playbook("build")])
         else:
             program = KINDS[evidence.product].program if evidence.product else "vault"
@@ -123,7 +127,7 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
         "",
         cause,
         f"{'Start those hosts if you can. Otherwise continue' if unreached else 'Continue'} from a surviving server (docs/quorum-loss.md)",
-        [playbook("recover_quorum", "only if they are lost for good", confirm=evidence.controller.cluster_name, **removed)],
+        remedies.recover_quorum(evidence, "they are lost for good", **removed),
     )
 
 
@@ -132,14 +136,13 @@ def no_leader(evidence: Evidence) -> t.Iterator[Fault]:
     running = [server for server in evidence.voters if server.unsealed and not evidence.is_foreign(server)]
     if evidence.observed.leader or len(running) < evidence.quorum:
         return
-    name = evidence.controller.cluster_name
-    recovery = playbook("recover_quorum", "only if the addresses have changed", confirm=name, recover_despite_quorum="true")
+    recovery = remedies.recover_quorum(evidence, "the addresses have changed", recover_despite_quorum="true")
     yield Fault(
         "",
         f"the cluster has no leader, although {', '.join(server.name for server in running)} are unsealed",
         "An election takes up to 30 seconds. If it does not end, too few voters reach each other: start any others, and open the cluster "
         "port. If their addresses have changed, recover the quorum (docs/quorum-loss.md)",
-        [recovery] if len(running) == len(evidence.voters) else [],
+        recovery if len(running) == len(evidence.voters) else [],
     )
 
 
@@ -157,11 +160,22 @@ def audit_blocked(evidence: Evidence) -> t.Iterator[Fault]:
         )
 
 
+def damaged_data(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that cannot start, because its Raft files are damaged."""
+    line = server.report.logged("wipe this server", "invalid database", last=EXIT_LINES)
+    if not server.stopped or not line:
+        return None
+    cause = f"{server.label} cannot start, because its data is damaged ({line[:MAX_QUOTE]})"
+    if not evidence.observed.leader:
+        return Fault(server.name, cause, f"Keep its files, and bring the other servers back. {NO_QUORUM}")
+    return Fault(server.name, cause, "Move its data aside, and let it join again", remedies.rejoin(evidence, server))
+
+
 def stopped(evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a host that is up while its server is not."""
     if not server.stopped:
         return None
-    line = server.report.logged("error", "fatal", "panic", "failed")
+    line = server.report.logged("error", "fatal", "panic", last=EXIT_LINES)
     remedy = "Start it" if evidence.observed.leader else f"Start it. {NO_QUORUM}"
     return Fault(
         server.name,
@@ -187,9 +201,14 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a server that accepts connections and does not report its status."""
     if server.node.reachable:
         return None
-    remedy = f"{remedies.show_log(server)}. If it hangs, restart it"
-    error = server.node.error.partition("; the request may")[0]  # Reading a status has no effect.
-    return Fault(server.name, f"{server.label} does not respond ({error})", remedy, remedies.restart(evidence, server))
+    error, timed_out, _effect = server.node.error.partition("; the request may")  # Reading a status has no effect.
+    if not timed_out:
+        remedy = "Check the scheme and the port in holdfast_node_api_addr, any client certificate, and any proxy or load balancer"
+        return Fault(server.name, f"{server.label} does not report its status ({error})", remedy)
+    remedy = f"If it is only slow, set BAO_CLIENT_TIMEOUT. If it hangs, restart it. {remedies.show_log(server)}"
+    hangs = server.member is not None and server.member.healthy is False  # The leader does not hear from it either.
+    commands = only_if("it hangs", remedies.restart(evidence, server)) if hangs else []
+    return Fault(server.name, f"{server.label} does not respond ({error})", remedy, commands)
 
 
 def sealed(evidence: Evidence, server: ServerFacts) -> Fault | None:
@@ -203,6 +222,6 @@ def sealed(evidence: Evidence, server: ServerFacts) -> Fault | None:
     return Fault(
         server.name,
         f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed it{f' ({reason})' if reason else ''}",
-        "Make sure that the seal's key and credentials work, and restart the server",
+        "Make sure that the seal's key and credentials work, and restart the server. Restart only one server at a time",
         remedies.restart(evidence, server),
     )

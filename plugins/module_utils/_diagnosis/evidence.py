@@ -87,9 +87,9 @@ class HostReport:
     log: t.Sequence[str] = ()
     commands: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
-    def logged(self, *phrases: str) -> str:
-        """Return the last log line that contains one of the lower-case phrases, or ""."""
-        return next((line for line in reversed(self.log) if any(phrase in line.lower() for phrase in phrases)), "")
+    def logged(self, *phrases: str, last: int = 0) -> str:
+        """Return the last log line that contains one of the lower-case phrases, or "". `last` limits the search to that many lines."""
+        return next((line for line in reversed(self.log[-last:]) if any(phrase in line.lower() for phrase in phrases)), "")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -117,6 +117,8 @@ class Controller:
 
     - `issues_certificates`: the playbooks have the CA's key.
     - `key_holders`: people unseal the servers, and the playbooks do not.
+    - `has_keys`: unseal keys or recovery keys are stored here, so the cluster has existed.
+    - `in_database`: the data is in PostgreSQL, and Raft only elects the leader.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
     """
@@ -124,6 +126,8 @@ class Controller:
     cluster_name: str = "NAME"
     issues_certificates: bool = False
     key_holders: bool = False
+    has_keys: bool = False
+    in_database: bool = False
     certificate_days: int = CERTIFICATE_DAYS
     missing_files: t.Sequence[str] = ()
     wrong_keys: t.Sequence[str] = ()
@@ -163,6 +167,11 @@ class ServerFacts:
     @property
     def unsealed(self) -> bool:
         return self.node.reachable and self.node.initialized and not self.node.sealed and not self.node.removed
+
+    @property
+    def sealed_voter(self) -> bool:
+        """Return whether the server is sealed and still takes part in Raft, as only holdfast does."""
+        return self.node.product == HOLDFAST.name and self.node.initialized and self.node.sealed and not self.node.removed
 
     @property
     def empty(self) -> bool:

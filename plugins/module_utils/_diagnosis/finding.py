@@ -48,6 +48,16 @@ def on_host(host: str, text: str) -> Command:
     return Command("shell", text, f"on {host}")
 
 
+def only_if(condition: str, commands: t.Sequence[Command]) -> list[Command]:
+    """Add a condition, which the operator has to check, to the first command and to each one that runs on a host."""
+    return [
+        dataclasses.replace(command, note=", ".join(filter(None, (command.note, f"only if {condition}"))))
+        if number == 0 or command.kind == "shell"
+        else command
+        for number, command in enumerate(commands)
+    ]
+
+
 class Fault(t.NamedTuple):
     """One fault that a rule has found. `server` is empty if it concerns the whole cluster."""
 

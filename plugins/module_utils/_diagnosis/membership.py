@@ -11,10 +11,11 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, Fault, module, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, Fault, module, only_if, playbook
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
 SAFE_VOTERS = 3  # the fewest voters that survive a failure
+BELONGS = "it belongs in this cluster"
 REJOIN = "Move its data aside, and let it join again"
 
 
@@ -31,7 +32,7 @@ def other_cluster(evidence: Evidence, server: ServerFacts) -> Fault | None:
         server.name,
         f"{server.label} belongs to another cluster: its cluster ID is {server.node.cluster_id}, not {evidence.observed.cluster_id}",
         "If it is in the inventory by mistake, take it out. Otherwise move its data aside, and let it join this cluster",
-        _rejoin(evidence, server),
+        only_if(BELONGS, _rejoin(evidence, server)),
     )
 
 
@@ -43,7 +44,7 @@ def removed(evidence: Evidence, server: ServerFacts) -> Fault | None:
         server.name,
         f"{server.label} has been removed from its cluster, and is still running",
         "If it should be gone, stop it and take it out of the inventory. Otherwise move its data aside, and let it join again",
-        _rejoin(evidence, server),
+        only_if(BELONGS, _rejoin(evidence, server)),
     )
 
 

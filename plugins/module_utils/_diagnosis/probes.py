@@ -68,16 +68,16 @@ def from_status(node: Node) -> Probe:
 def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float, read_metrics: bool) -> Observation:
     """Add the results of the checks that need the leader or a token. `timeout` limits each wait for a server, in seconds."""
     leader = next((node for node in nodes if node.is_leader and node.cluster_id in ("", observed.cluster_id)), None)
-    if observed.view is None:
+    if (view := observed.view) is None:
         return observed
     if not cluster.settings.use_proxy:
-        addresses = sorted({member.api_address.rstrip("/") for member in observed.view.servers} - {"", *observed.probes})
+        addresses = sorted({member.api_address.rstrip("/") for member in view.servers} - {"", *observed.probes})
         short = dataclasses.replace(cluster.settings, timeout=timeout)
         advertised = dict(zip(addresses, for_each(addresses, lambda url: Probe(listener(url, short).port))))
         observed = dataclasses.replace(observed, probes={**observed.probes, **advertised})
     if leader is None:
         return observed
-    observed = _with_replication(observed, cluster, nodes, timeout)
+    observed = _with_replication(observed, view, cluster, nodes, timeout)
     try:
         return _with_metrics(observed, cluster.settings, nodes, leader) if read_metrics else observed
     except Forbidden:
@@ -85,12 +85,11 @@ def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], ti
         return dataclasses.replace(observed, not_checked=[*observed.not_checked, NO_METRICS.format(f"{what} and frequent elections")])
 
 
-def _with_replication(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float) -> Observation:
+def _with_replication(observed: Observation, view: ClusterView, cluster: Cluster, nodes: t.Sequence[Node], timeout: float) -> Observation:
     """Mark the servers that respond and have not applied the leader's latest entry.
 
     They are checked by API address, because a member whose cluster address has changed is listed without one.
     """
-    assert observed.view is not None
     urls = {node.url for node in nodes if node.reachable and not node.sealed and node.cluster_id in ("", observed.cluster_id)}
     urls |= {url for url, probe in observed.probes.items() if probe.port == "open"} - {node.url for node in nodes}
     addresses = ClusterView(tuple(Server(url, "", voter=True, api_address=url) for url in urls))
@@ -98,9 +97,9 @@ def _with_replication(observed: Observation, cluster: Cluster, nodes: t.Sequence
         behind = {row.node_id for row in replication.proven(cluster, addresses, write=False, timeout=timeout).servers if row.behind}
     except RaftError:  # The leader has just changed.
         return observed
-    servers = tuple(lagging(member) if member.api_address.rstrip("/") in behind else member for member in observed.view.servers)
+    servers = tuple(lagging(member) if member.api_address.rstrip("/") in behind else member for member in view.servers)
     probes = {url: dataclasses.replace(probe, behind=url in behind) for url, probe in observed.probes.items()}
-    return dataclasses.replace(observed, view=dataclasses.replace(observed.view, servers=servers), probes=probes)
+    return dataclasses.replace(observed, view=dataclasses.replace(view, servers=servers), probes=probes)
 
 
 def _with_metrics(observed: Observation, settings: Settings, nodes: t.Sequence[Node], leader: Node) -> Observation:

@@ -10,7 +10,7 @@ import shlex
 import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, module, on_host, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, module, on_host, only_if, playbook
 
 
 def systemctl(server: ServerFacts, verb: str) -> Command:
@@ -23,31 +23,52 @@ def show_log(server: ServerFacts) -> str:
     return f"Read its log on {server.name}: {server.report.commands.get('log') or f'journalctl -u {server.unit}'}"
 
 
-def unseal(evidence: Evidence) -> list[Command]:
-    """Return the commands that unseal the servers. They leave out lost and empty servers, for which the playbook would fail."""
+def _limited(evidence: Evidence, name: str) -> str:
+    """Return a playbook's name, with a --limit that leaves out the lost and the empty servers. It would fail on those."""
     hosts = [server.name for server in evidence.servers if not server.empty and server.probe.port != "silent"]
-    name = f"unseal --limit {shlex.quote(','.join(hosts))}" if evidence.has_inventory and len(hosts) < len(evidence.servers) else "unseal"
+    partial = evidence.has_inventory and 0 < len(hosts) < len(evidence.servers)
+    return f"{name} --limit {shlex.quote(','.join(hosts))}" if partial else name
+
+
+def unseal(evidence: Evidence) -> list[Command]:
+    """Return the commands that unseal the servers."""
     if evidence.controller.key_holders:
-        return [playbook(name, "each key holder, with their own key", partial="true", shares_file="FILE")]
-    return [playbook(name)]
+        return [playbook(_limited(evidence, "unseal"), "each key holder, with their own key", partial="true", shares_file="FILE")]
+    return [playbook(_limited(evidence, "unseal"))]
 
 
 def start(evidence: Evidence, server: ServerFacts, verb: str = "start") -> list[Command]:
     """Return the commands that bring a stopped server back into service."""
     if server.service:
         return [systemctl(server, verb), *unseal(evidence)]
-    return [playbook("build"), *(unseal(evidence) if evidence.controller.key_holders else [])]
+    return [playbook(_limited(evidence, "build")), *(unseal(evidence) if evidence.controller.key_holders else [])]
 
 
 def restart(evidence: Evidence, server: ServerFacts) -> list[Command]:
-    """Return the commands that restart a server that is out of service anyway."""
+    """Return the commands that restart a server that serves no requests.
+
+    It may still vote. So while there is a leader, only the first such server gets commands, and only if the others have a quorum.
+    """
+    failing = [other for other in evidence.servers if not other.unsealed and other.probe.port == "open" and not other.empty]
+    voting = [other for other in evidence.voters if other != server and (other.unsealed or other.sealed_voter)]
+    if evidence.observed.leader and (failing[0] != server or len(voting) < evidence.quorum):
+        return []
     return start(evidence, server, "restart") if server.service else [systemctl(server, "stop"), *start(evidence, server)]
+
+
+def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list[Command]:
+    """Return the command that recovers a lost quorum, or none if the data is not in Raft."""
+    if evidence.controller.in_database or any(node.shared for node in evidence.nodes):
+        return []
+    return only_if(condition, [playbook("recover_quorum", confirm=evidence.controller.cluster_name, **variables)])
 
 
 def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
     """Return the commands that make an empty server a member, starting it if necessary."""
     if not server.service:
-        return [playbook("build")]
+        reached = [other.name for other in evidence.servers if other.probe.port != "silent"]
+        partial = evidence.has_inventory and len(reached) < len(evidence.servers)
+        return [playbook(f"build --limit {shlex.quote(','.join(reached))}" if partial else "build")]
     leader = evidence.observed.leader
     node_id = server.report.node_id or (server.member.node_id if server.member else server.expected.node_id) or "NODE_ID"
     return [

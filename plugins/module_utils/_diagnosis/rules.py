@@ -38,7 +38,18 @@ _EXHAUSTED = ("out_of_memory", "out_of_descriptors")
 _OUTSIDE = ("other_cluster", "removed", "empty_member", "not_joined")
 _FAILING = (*_OUTSIDE, "disk_full", "out_of_descriptors")
 # The rules whose findings mean that the server does not count towards the failure tolerance.
-OUT_OF_SERVICE = (*_FAILING, "out_of_memory", "stopped", "unreachable", "not_responding", "sealed", "locked_out", "old_address", "no_log")
+OUT_OF_SERVICE = (
+    *_FAILING,
+    "out_of_memory",
+    "damaged_data",
+    "stopped",
+    "unreachable",
+    "not_responding",
+    "sealed",
+    "locked_out",
+    "old_address",
+    "no_log",
+)
 
 RULES = (
     Rule("not_initialized", "problem", availability.not_initialized),
@@ -60,7 +71,8 @@ RULES = (
         _each(membership.not_joined),
         (*_NO_DATA, "other_cluster", "removed", "empty_member", "certificate_rejected"),
     ),
-    Rule("stopped", "problem", _each(availability.stopped), ("quorum_lost", *_OUTSIDE, *_EXHAUSTED, "disk_full")),
+    Rule("damaged_data", "problem", _each(availability.damaged_data), ("quorum_lost", *_OUTSIDE, "disk_full")),
+    Rule("stopped", "problem", _each(availability.stopped), ("quorum_lost", "damaged_data", *_OUTSIDE, *_EXHAUSTED, "disk_full")),
     Rule("unreachable", "problem", _each(availability.unreachable), ("quorum_lost", "not_joined")),
     Rule(
         "not_responding",

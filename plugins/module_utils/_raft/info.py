@@ -108,11 +108,17 @@ def read(
         listeners = {url: pool.submit(probes.listener, url, short) for url in urls if probe and not settings.use_proxy}
         nodes = read_nodes(urls, short)
     ports = {node.url: listeners[node.url].result() if listeners else probes.from_status(node) for node in nodes}
+    if short.timeout < settings.timeout and all(ports[node.url].port == "open" and node.silent for node in nodes):
+        return read(urls, settings, hint, probe, read_metrics)  # No host is dead, so the network or this machine may just be slow.
     cluster_id = examined_cluster(nodes, settings)
     cluster = _cluster(nodes, cluster_id, settings)
     observed, result = _read_membership(Observation(time.time(), cluster_id, probes=ports), cluster, nodes, short, hint)
     if probe:
         observed = probes.examine(observed, cluster, nodes, short.timeout, read_metrics)
+    if probe and settings.use_proxy:
+        observed = dataclasses.replace(
+            observed, not_checked=[*observed.not_checked, "certificates and advertised addresses: use_proxy is set"]
+        )
     evidence = Evidence(observed, nodes, [Expected(node.url) for node in nodes])
     findings = diagnose(evidence)
     rows = member_rows(observed.view, nodes) if observed.view else []

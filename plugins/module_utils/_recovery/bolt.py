@@ -101,7 +101,9 @@ def _from_file(path: str, parse: t.Callable[[Database], T]) -> T:
     except OSError as exc:
         raise Unreadable(f"{path} cannot be read: {exc.strerror}") from None
     except (*MALFORMED, struct.error) as exc:
-        raise Unreadable(f"{path} is damaged: {exc if type(exc) is ValueError else 'a record is invalid'}") from None
+        raise Unreadable(
+            f"{path} is damaged: {exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
+        ) from None
 
 
 def _state(database: Database) -> tuple[Position, tuple[Peer, ...]]:

@@ -100,7 +100,9 @@ def read(directory: str) -> RaftLog:
     except OSError as exc:
         raise Unreadable(f"{path} cannot be read: {exc.strerror}") from None
     except (*MALFORMED, struct.error) as exc:
-        raise Unreadable(f"{path} is damaged: {exc if type(exc) is ValueError else 'a record is invalid'}") from None
+        raise Unreadable(
+            f"{path} is damaged: {exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
+        ) from None
 
 
 def _replay_segment(replay: _Replay, sequence: int, data: bytes) -> int:

@@ -36,6 +36,8 @@ def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
         cluster_name=plan.name,
         issues_certificates=plan.paths.certificates.kept,
         key_holders=plan.leave_sealed,
+        has_keys=os.path.isfile(plan.paths.keys.shares_file),
+        in_database=plan.in_database,
         certificate_days=days,
         missing_files=missing_files(earlier["api"]),
         wrong_keys=earlier.get("wrong_keys", ()),

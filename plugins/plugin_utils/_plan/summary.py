@@ -23,6 +23,7 @@ class Run:
     """The facts about a run that its summary needs besides the cluster's state.
 
     - `needed`: the files that are required to call the API. `missing`: those that do not exist.
+    - `has_keys`: the file with the cluster's unseal keys or recovery keys exists.
     - `newborn`: this run initialized the cluster.
     - `waiting`: hosts whose server runs an outdated configuration or version.
     - `service`: the systemd unit of unmanaged servers.
@@ -37,6 +38,7 @@ class Run:
     needed: t.Sequence[str] = ()
     missing: t.Sequence[str] = ()
     token_apart: bool = False
+    has_keys: bool = False
     newborn: bool = False
     check_mode: bool = False
     waiting: t.Sequence[str] = ()
@@ -52,11 +54,11 @@ class Run:
 def is_built(info: Info, run: Run) -> bool:
     """Return whether the cluster appears to exist.
 
-    A cluster of unmanaged servers always counts as existing. Otherwise it does not exist if all servers answer and none is initialized.
-     If some do not answer, it does not exist only if they refuse the
-    connection and this controller has neither keys nor a CA, or if check mode predicts its first build.
+    It does if its servers are unmanaged, if its keys are stored here, or if a server is initialized. Otherwise it does not if all
+    servers respond. If some do not, it is missing only if they refuse the connection and this controller has neither a token nor a CA,
+    or if check mode predicts its first build.
     """
-    if info["initialized"] or run.service:
+    if info["initialized"] or run.service or (run.has_keys and not run.newborn):
         return True
     silent = [node for node in info["nodes"] if not node["reachable"] and "refused" not in node["error"]]
     known = silent or run.token_apart or set(run.needed) - set(run.missing)

@@ -210,7 +210,7 @@ def _describe_run(plan: Plan) -> str:
     """Return the name under which other operators see this run when it holds the restart lock."""
     if job := plan.variables.text("awx_job_id"):
         return f"job {job} of AWX"
-    return f"a playbook of {plan.environment.get('USER') or 'somebody'} on {os.uname().nodename}"
+    return f"a playbook of {plan.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
 
 
 def _membership(plan: Plan, found: ModuleResult) -> PlanResult:

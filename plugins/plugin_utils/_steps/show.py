@@ -48,6 +48,8 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     if proofs := info.get("stored_keys"):
         known["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
         known["unproven_keys"] = key_summary.unproven(stored, proofs)
+    if plan.seal_key and not stored.seal_key:
+        known["unproven_keys"] = [*known.get("unproven_keys", ()), f"the seal key: {plan.seal_key} is not on this controller"]
     evidence = gather(plan, info, {**plan.described(), **known})
     unexplained = [problem for problem in summary.problems(diagnose(evidence)) if problem.rule != "unreachable"]
     exists = summary.is_built(info, _run_facts(plan, {**plan.described(), "versions": []}, has_shell=False))
@@ -154,6 +156,7 @@ def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
         needed=needed_files(api),
         missing=missing_files(api),
         token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),
+        has_keys=os.path.isfile(plan.paths.keys.shares_file),
         newborn=not earlier.get("initialized", True),
         check_mode=plan.check_mode,
         # With holdfast_restart=false, these wait for the rolling_restart playbook.

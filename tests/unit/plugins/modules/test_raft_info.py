@@ -5,6 +5,7 @@ import json
 import pathlib
 import socket
 import threading
+import time
 import typing as t
 
 import pytest
@@ -320,3 +321,11 @@ def test_given_keys_are_verified_without_a_write(lab: Lab) -> None:
     cluster.denied.add(f"{RAFT}/snapshot")
     assert run(lab.params(cluster, shares=cluster.shares))["stored_keys"]["shares"]["status"] == "unproven"
     assert {method for method, _path in cluster.authorized} == {"GET"}
+
+
+def test_a_cluster_that_is_slow_throughout_is_waited_for(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = lab.cluster("n1")
+    node = lab.nodes["n1"]
+    status = node.seal_status
+    monkeypatch.setattr(node, "seal_status", lambda: time.sleep(1.2) or status())
+    assert run(lab.params(cluster, status_timeout=1, timeout=60))["problems"] == []

@@ -33,6 +33,9 @@ VAULT = {"product": "Vault", "service": "vault"}
 BEHIND = {"member": {"behind": True, "healthy": False}}
 NON_VOTER = {"member": {"voter": False, "permanent_non_voter": True}}
 WIPED = {**STOPPED, "report": {"has_data": False}}
+HANGING = {**LOST, "node": {**DOWN, "error": "no response in time; the request may have taken effect"}, "probe": {}}
+AUTO_SEALED = {"node": {**SEALED["node"], "seal_type": "static"}}
+DAMAGED = {**STOPPED, "report": {"log": ["Error: wal-1 is damaged; wipe this server and join it again"]}}
 SOON = {"probe": {"certificate_expiry": NOW + 3 * DAY}}
 MOVED = {"member": {**DEAD, "address": "10.9.9.9:8201"}}
 LEAVE, MOVE = "shrink -e holdfast_remove=n3 -e holdfast_wipe=false", "(cd DATA_DIR && mkdir before-rejoin-"
@@ -84,7 +87,32 @@ CASES = {
     ),
     "killed for memory": ({"n3": {**SEALED, "report": {"log": ["Failed with result 'oom-kill'."]}}}, ["out_of_memory n3"], ["unseal"]),
     "killed for memory long ago": ({"n3": {"report": {"log": ["Failed with result 'oom-kill'."]}}}, [], []),
-    "hanging": ({"n3": {**LOST, "probe": {}}}, ["not_responding n3"], ["systemctl stop holdfast", "build"]),
+    "hanging": ({"n3": HANGING}, ["not_responding n3"], ["systemctl stop holdfast   # on n3, only if it hangs", "build"]),
+    "slow, while the leader hears from it": ({"n3": {**HANGING, "member": {}}}, ["not_responding n3"], []),
+    "the wrong scheme": (
+        {**{name: {"node": {**DOWN, "error": "400"}} for name in URL}, "observed": NO_LEADER},
+        ["not_responding n1", "not_responding n2", "not_responding n3"],
+        [],
+    ),
+    "two voters are sealed despite auto-unseal": (
+        {"n2": AUTO_SEALED, "n3": AUTO_SEALED},
+        ["sealed n2", "sealed n3"],
+        ["systemctl stop holdfast   # on n2", "build"],
+    ),
+    "a sealed voter is needed for the quorum": ({"n2": AUTO_SEALED, "n3": LOST}, ["unreachable n3", "sealed n2"], ["shrink"]),
+    "all data is lost": (
+        {"n1": EMPTY, "n2": EMPTY, "n3": EMPTY, "observed": NO_LEADER, "controller": {"has_keys": True}},
+        ["not_initialized "],
+        [],
+    ),
+    "damaged data": ({"n3": DAMAGED}, ["damaged_data n3"], REJOIN),
+    "damaged data, and no leader": ({"n2": DAMAGED, "n3": STOPPED, "observed": NO_LEADER}, ["damaged_data n2", "stopped n3"], ["build"]),
+    "damaged long ago": ({"n3": {**STOPPED, "report": {"log": [*DAMAGED["report"]["log"], *["ready"] * 8]}}}, ["stopped n3"], ["build"]),
+    "quorum loss with PostgreSQL": (
+        {"n1": LOST, "n2": LOST, "observed": NO_LEADER, "controller": {"in_database": True}},
+        ["quorum_lost "],
+        [],
+    ),
     "out of descriptors": (
         {"n3": {**LOST, "probe": {}, "report": {"pid": 7, "open_files": 1024, "open_files_limit": 1024}}},
         ["out_of_descriptors n3"],
@@ -98,7 +126,11 @@ CASES = {
         [f"{RECOVER} -e holdfast_remove=n1,n2   # only if"],
     ),
     "two servers wiped": ({"n1": WIPED, "n2": EMPTY, "observed": NO_LEADER}, ["quorum_lost "], [f"{RECOVER}   #"]),
-    "one lost and one stopped": ({"n1": LOST, "n2": STOPPED, "observed": NO_LEADER}, ["stopped n2", "unreachable n1"], ["build"]),
+    "one lost and one stopped": (
+        {"n1": LOST, "n2": STOPPED, "observed": NO_LEADER},
+        ["stopped n2", "unreachable n1"],
+        ["build --limit n2,n3"],
+    ),
     "a first server that waits for its key holders": (
         {"n1": SEALED, "n2": EMPTY, "n3": EMPTY, "observed": NO_LEADER},
         ["not_joined n2", "not_joined n3", "sealed n1"],
@@ -117,7 +149,11 @@ CASES = {
         ["no_leader "],
         [f"{RECOVER} -e holdfast_recover_despite_quorum=true"],
     ),
-    "two clusters": ({"n3": {"node": {"cluster_id": "other", "version": "1.0"}, "member": DEAD}}, ["other_cluster n3"], REJOIN),
+    "two clusters": (
+        {"n3": {"node": {"cluster_id": "other", "version": "1.0"}, "member": DEAD}},
+        ["other_cluster n3"],
+        [f"{LEAVE}   # only if it belongs", *REJOIN[1:]],
+    ),
     "came back empty": ({"n3": EMPTY}, ["empty_member n3"], [LEAVE, "build"]),
     "stopped and empty": (
         {**VAULT, "n3": WIPED},

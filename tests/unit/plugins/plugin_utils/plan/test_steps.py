@@ -300,7 +300,7 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
 
 @pytest.mark.parametrize(
     ("given", "description", "timeout"),
-    [({"awx_job_id": 7}, "job 7 of AWX", 120), ({"env": {"USER": "ada"}, "holdfast_wait_timeout": 5}, "a playbook of ada on ", 40)],
+    [({"awx_job_id": 7}, "job 7 of AWX", 120), ({"_hf_user": "ada", "holdfast_wait_timeout": 5}, "a playbook of ada on ", 40)],
 )
 def test_the_restart_lock_names_the_run_and_outlasts_another_run(given: dict[str, t.Any], description: str, timeout: int) -> None:
     turn = build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["turn"]

@@ -33,6 +33,12 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         [". /env && bao status"],
     ),
     "never built": (everywhere(STOPPED), {"needed": ["/ca.pem"], "missing": ["/ca.pem"]}, ["cluster prod: not built yet"], ["play build"]),
+    "all data is lost": (
+        {**everywhere(EMPTY), "controller": {"has_keys": True}},
+        {"has_keys": True},
+        ["problem: no server is initialised, although", "Recover from a snapshot"],
+        ["play status"],
+    ),
     "all processes ended": (everywhere(STOPPED), KEYS, [f"problem: n1 at {URLS[0]} is stopped", "  remedy: Start it"], ["play build"]),
     "cannot be reached": (everywhere(LOST), {}, ["problem: no server can be reached from this controller"], ["play status"]),
     "status does not advise itself": (everywhere(LOST), {"playbook": "status"}, ["remedy: Check the addresses"], []),
