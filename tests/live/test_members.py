@@ -71,8 +71,10 @@ def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
     with pytest.raises(ModuleFailed, match="nothing more was restarted"):
         gate = {"members": urls, "node_id": THIRD, "state": "dispensable", "wait_timeout": 5}
         run_module(raft_gate.main, {**bao.options(*ALL), **gate})
-    problems = " ".join(run_module(raft_info.main, bao.options(*ALL))["problems"])
-    assert "start the servers that do not respond. If they are permanently lost" in problems
+    findings = run_module(raft_info.main, bao.options(*ALL))["findings"]
+    stopped = [finding["remedy"] for finding in findings if finding["rule"] == "stopped"]
+    assert len(stopped) == 2, findings
+    assert all("no leader until a quorum of voters is back. If that is impossible, see docs/quorum-loss.md" in text for text in stopped)
 
     bao[THIRD].stop()
     alone = [{"id": THIRD, "address": bao[THIRD].address, "non_voter": False}]

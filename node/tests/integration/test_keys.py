@@ -209,11 +209,8 @@ def test_new_unseal_keys_survive_killing_all_servers_after_the_response(make_clu
             server.start()
             refused += not opens(server, cluster.keys[:3])
         assert refused <= 1
-        wait_for(
-            lambda: len({s.get("sys/seal-status").json["t"] for s in cluster.servers.values()}) == 1, "all know it"
-        )
-        for server in cluster.servers.values():
-            cluster.unseal(server)
+        for server in cluster.servers.values():  # A server that missed the rekey gets it from the others first.
+            wait_for(lambda server=server: opens(server, cluster.keys[:3]), "it accepts the new keys")  # type: ignore[misc]
 
 
 def test_restores_between_old_and_new_keys(make_cluster: Make) -> None:

@@ -162,7 +162,12 @@ def test_failover_and_restart(cluster: LocalCluster) -> None:
 
     leader = cluster.leader()
     assert leader.post("sys/storage/raft/snapshot", leader.get("sys/storage/raft/snapshot").body).status == 204
-    wait_for(lambda: all(scrape(server).get(SAVED) == 0 for server in cluster.running()), "all have been restored")
+
+    def restored(server: Server) -> bool:
+        response = server.get(PROMETHEUS)  # A server responds with 503 while it loads the snapshot.
+        return response.status == 200 and bool(re.search(rf"(?m)^{SAVED} 0(\.0)?$", response.body.decode()))
+
+    wait_for(lambda: all(map(restored, cluster.running())), "all have been restored")
 
 
 @pytest.fixture
