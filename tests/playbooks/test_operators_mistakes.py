@@ -170,8 +170,10 @@ def test_shrink_of_a_host_that_cannot_be_reached(cluster: LocalCluster, tmp_path
 def test_status_without_a_leader(cluster: LocalCluster) -> None:
     """One of the two remaining servers stops."""
     cluster.stop("n2")
-    output = said(cluster, "status")
+    for _attempt in range(30):  # The leader needs a moment to notice that it is alone.
+        if "no leader until" in (output := said(cluster, "status")):
+            break
     assert "The cluster has no leader until a quorum of voters is back" in output
     assert "failure tolerance: unknown" in output
-    assert output.split("Fail when something is wrong")[1].count("is stopped") == 1
+    assert output.split("Fail when something is wrong")[1].count(f"n2 at {cluster.url('n2')} is stopped") == 1
     assert "problem: " in cluster.play("status", "-e", "holdfast_status_fail=false").output
