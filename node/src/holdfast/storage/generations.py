@@ -51,7 +51,7 @@ class GenerationName(NamedTuple):
 
 
 class LoadedGeneration(NamedTuple):
-    """How much of the shared storage a server has loaded: a generation's state file, and its log up to offset `end`."""
+    """The part of the shared storage that a server has loaded: a generation's state file, and its log up to `end`."""
 
     name: GenerationName | None
     end: int

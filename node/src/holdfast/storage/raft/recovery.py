@@ -26,7 +26,7 @@ _CONNECT_TIMEOUT_S = 3.0
 
 @dataclass(frozen=True, slots=True)
 class StoredState:
-    """What a server's disk holds: the term and index of its last log entry, and the members that it knows."""
+    """The state on a server's disk: the term and index of its last log entry, and the members that it knows."""
 
     node_id: str
     last_term: int
