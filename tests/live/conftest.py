@@ -121,6 +121,16 @@ class Bao:
         return run_module(raft_join.main, {**wish, "url": self[node_id].url, "leader_ca_cert_file": self.ca, **more})
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> t.Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the end of each server's log to the report of a failed test."""
+    report = yield
+    if report.failed and (found := getattr(item, "funcargs", {}).get("bao")):
+        for log in sorted(found.place.glob("*/log")):
+            report.sections.append((f"log of {log.parent.name}", "\n".join(log.read_text(errors="replace").splitlines()[-25:])))
+    return report
+
+
 @pytest.fixture(scope="module")
 def bao(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Bao]:
     found = Bao(tmp_path_factory.mktemp("bao"))

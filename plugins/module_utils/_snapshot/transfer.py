@@ -336,12 +336,19 @@ class Restore:
             self._open(leader.url, patient=False)
             for_each([url for url in urls if url != leader.url], self._open)
         return self.waiter.until(
-            lambda: read_nodes(urls, within(self.cluster.settings, self.waiter)),
+            lambda: self._read_and_reopen(urls),
             self._settled,
             "every server to hold the restored state",
             tolerate=(Unreachable, ApiError),
             describe=self._missing,
         )
+
+    def _read_and_reopen(self, urls: t.Sequence[str]) -> list[Node]:
+        """Read the servers' states, and unseal any that has sealed itself again after it accepted the snapshot's keys."""
+        nodes = read_nodes(urls, within(self.cluster.settings, self.waiter))
+        if self.foreign and self.shares:
+            for_each([node.url for node in nodes if node.reachable and node.sealed], self._open)
+        return nodes
 
     @property
     def revives_keys(self) -> bool:

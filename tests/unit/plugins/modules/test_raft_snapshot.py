@@ -223,6 +223,23 @@ def test_another_clusters_snapshot_is_restored_and_unsealed(
     assert before in gzip.decompress(backups(path)[0].read_bytes())
 
 
+def test_a_server_that_seals_a_second_time_is_unsealed_again(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    leader, is_open = lab.nodes[cluster.leader], transfer.Restore._open
+    pending = [leader]
+
+    def open_and_seal(job: transfer.Restore, url: str, patient: bool = True) -> None:
+        is_open(job, url, patient)
+        if url == leader.url and pending:
+            pending.pop().sealed = True
+
+    monkeypatch.setattr(transfer.Restore, "_open", open_and_seal)
+    run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares))
+    assert not pending
+    assert [node.sealed for node in lab.nodes.values()] == [False] * 4
+
+
 def test_a_restore_that_starts_late_is_waited_for(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
     """The leader still serves requests just after it has accepted the snapshot. That does not mean that it stays unsealed."""
     cluster.restore_delay = 0.7
