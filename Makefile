@@ -222,9 +222,9 @@ LIVE_SEQUENCES ?= tests/playbooks/test_sequences.py
 test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_BIN, or else Vault from conda-forge
 	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
 	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
-	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --durations=12 -m "$(LIVE_TESTS)" tests/live \
+	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --tb=short --durations=12 -m "$(LIVE_TESTS)" tests/live \
 	  tests/playbooks/test_stored_keys.py tests/playbooks/test_fakes.py tests/playbooks/test_monitoring.py \
-	  tests/playbooks/test_diagnosis.py $(LIVE_SEQUENCES)
+	  tests/playbooks/test_diagnosis.py tests/playbooks/test_configuration.py $(LIVE_SEQUENCES)
 
 .PHONY: sim
 sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes

@@ -40,6 +40,24 @@ controller_templates:
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/build.json'') | from_json }}'
+  - name: holdfast - configure
+    description: Apply the mounts, policies, roles and users of holdfast_config.
+    playbook: apply_config.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 600
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/configure.json'') | from_json }}'
   - name: holdfast - unseal
     description: Unseal the servers that a reboot has left sealed.
     playbook: unseal.yml

@@ -4,6 +4,7 @@ requires_ansible: '>=2.17.0'
 action_groups:
   raft:
     - acl_policy
+    - api_objects
     - audit_devices
     - raft_autopilot
     - raft_bootstrap
@@ -24,6 +25,8 @@ action_groups:
 plugin_routing:
   modules:
     acl_policy:
+      action_plugin: holdfast.raft.raft_info
+    api_objects:
       action_plugin: holdfast.raft.raft_info
     audit_devices:
       action_plugin: holdfast.raft.raft_info

@@ -2,6 +2,7 @@
 ---
 # Builds the cluster of the inventory group holdfast, or updates an existing one to match the inventory: new members join, and a rolling
 # restart applies a changed configuration or version. Only shrink.yml removes members; hosts in holdfast_remove are skipped here.
+# It ends by applying holdfast_config, as configure.yml does.
 # grow, upgrade and rotate_certificates run the same plays with other checks.
 #
 # The plan selects the hosts of each play, so most plays have none when there is nothing to do.
@@ -140,6 +141,10 @@
         devices: "{{ holdfast_audit }}"
       run_once: true
       when: holdfast_plan.audited
+
+    - name: Apply the configuration
+      ansible.builtin.import_tasks: tasks/configure.yml
+      when: holdfast_plan.configures
 
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml

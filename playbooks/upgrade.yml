@@ -36,6 +36,8 @@
 
 - name: Install the new version, and switch one server at a time
   ansible.builtin.import_playbook: build.yml
+  vars:
+    _hf_part_of: upgrade
 
 - name: Finish the upgrade
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"

@@ -3,14 +3,16 @@
 
 from __future__ import annotations
 
+import json
+import os
 import pathlib
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 
 import pytest
+import yaml
 from local_cluster import ROOT, LocalCluster
 
 PAGE = (ROOT / "docs" / "first-cluster.md").read_text()
@@ -20,35 +22,35 @@ def blocks(language: str) -> list[str]:
     return re.findall(rf"(?ms)^```{language}\n(.*?)^```", PAGE)
 
 
-@pytest.fixture(scope="module")
-def place(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Provide the working directory for the commands."""
-    return tmp_path_factory.mktemp("reader")
-
-
-def typed(cluster: LocalCluster, place: pathlib.Path, command: str) -> str:
+def typed(cluster: LocalCluster, home: pathlib.Path, command: str) -> str:
     """Run a command in a shell that has sourced the cluster's environment file, and return its output."""
     source = f". {shlex.quote(str(cluster.state / 'cluster' / 'env'))}"
-    done = subprocess.run(["sh", "-ec", f"{source}\n{command}"], cwd=place, capture_output=True, text=True, check=False)
+    environment = {**os.environ, "HOME": str(home)}
+    done = subprocess.run(["sh", "-ec", f"{source}\n{command}"], cwd=home, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
     return done.stdout
 
 
-def test_the_tutorial_builds_a_cluster_and_reads_a_secret(cluster: LocalCluster, place: pathlib.Path) -> None:
-    cluster.play("build")
-    lines = [line for block in blocks("console") for line in block.splitlines()]
-    assert lines[0].startswith("ansible-playbook ")
-    for line in lines[1:]:
-        if not line.startswith("curl "):
-            typed(cluster, place, line)
+def test_one_build_lets_the_application_read_its_secret(
+    cluster: LocalCluster, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The page's configuration is applied to local servers, with loopback as the application's network."""
+    monkeypatch.setenv("HOME", str(tmp_path))
+    config = yaml.safe_load(blocks("yaml")[0])["holdfast"]["vars"]["holdfast_config"]
+    cluster.variables = {"holdfast_config": json.loads(json.dumps(config).replace("192.0.2.0/24", "127.0.0.0/8"))}
+    build, change = (line for block in blocks("console") for line in block.splitlines())
+    assert build.endswith(" holdfast.raft.build")
+    output = cluster.play("build", "--diff").output
+    assert "configuration: 5 objects, 5 written" in output
+    role_id = (tmp_path / ".holdfast" / "production" / "app.role-id").read_text().strip()
+    assert role_id not in output
+    assert "change-me" not in output
+
     (program,) = blocks("python")
-    (place / "app.py").write_text(program)
-    assert typed(cluster, place, f"{shlex.quote(sys.executable)} app.py") == "one\n"
-    typed(cluster, place, 'holdfast token revoke "$BAO_TOKEN"')
-    assert typed(cluster, place, f"{shlex.quote(sys.executable)} app.py") == "one\n", "it outlives the root token"
-
-
-@pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
-def test_curl_then_reads_the_secret(cluster: LocalCluster, place: pathlib.Path) -> None:
-    (command,) = [line for block in blocks("console") for line in block.splitlines() if line.startswith("curl ")]
-    assert '"password":"one"' in typed(cluster, place, command).replace(" ", "")
+    (tmp_path / "app.py").write_text(program)
+    application = f"{shlex.quote(sys.executable)} app.py"
+    assert typed(cluster, tmp_path, application) == "change-me\n"
+    typed(cluster, tmp_path, change)
+    assert cluster.play("build").changed == 0
+    typed(cluster, tmp_path, 'holdfast token revoke "$BAO_TOKEN"')
+    assert typed(cluster, tmp_path, application) == "two\n", "it needs no root token"

@@ -52,13 +52,17 @@ class Question(t.NamedTuple):
 
 
 class Job(t.NamedTuple):
-    """A job template. `playbook` is set if its name differs from the job's. `check` runs it in check mode."""
+    """A job template. `playbook` is set if its name differs from the job's. `check` runs it in check mode.
+
+    `file` names the job's playbook in awx/, if the name of the collection's playbook is taken there.
+    """
 
     about: str
     questions: tuple[Question, ...] = ()
     timeout: int = 1800
     playbook: str = ""
     check: bool = False
+    file: str = ""
 
 
 WAIT = Question("holdfast_wait_timeout", "Wait timeout", "Seconds.", bounds=(10, 1200, 120))
@@ -83,9 +87,14 @@ RECOVERY = (
     Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the recovery. The plan does not need it.", required=False),
     WAIT,
 )
+CONFIGURATION = (
+    Question("holdfast_config_resend", "Send write-only values again", "For example, changed passwords.", choices=("false", "true")),
+    Question("holdfast_confirm", "Name of the cluster", "Only needed to remove a mount and its data.", required=False),
+)
 JOBS = {
     "build": Job("Build the cluster of the inventory, or bring it to the state that the inventory describes.", NEW),
     "plan": Job("Show what a build would change, without changing it.", NEW, playbook="build", check=True),
+    "configure": Job("Apply the mounts, policies, roles and users of holdfast_config.", CONFIGURATION, timeout=600, file="apply_config"),
     "unseal": Job("Unseal the servers that a reboot has left sealed.", (WAIT,), timeout=1500),
     "grow": Job("Let the new hosts of the inventory join.", (WAIT,)),
     "shrink": Job(
@@ -226,7 +235,7 @@ def files() -> dict[str, str]:
         playbook = (job.playbook or name).replace(" ", "_")
         verb = {"status": "show", "recover_quorum": "recover"}.get(playbook, playbook)
         title = f"{verb.replace('_', ' ').capitalize()} the cluster"
-        made[f"{playbook}.yml"] = f"{HEAD}- name: {title}\n  ansible.builtin.import_playbook: holdfast.raft.{playbook}\n"
+        made[f"{job.file or playbook}.yml"] = f"{HEAD}- name: {title}\n  ansible.builtin.import_playbook: holdfast.raft.{playbook}\n"
         if job.questions:
             survey = {"name": f"holdfast {playbook.replace('_', ' ')}", "description": "", "spec": [q.spec() for q in job.questions]}
             made[f"surveys/{playbook}.json"] = json.dumps(survey, indent=2) + "\n"
@@ -234,7 +243,7 @@ def files() -> dict[str, str]:
             {
                 "name": f"holdfast - {name}",
                 "description": job.about,
-                "playbook": f"{playbook}.yml",
+                "playbook": f"{job.file or playbook}.yml",
                 "project": "holdfast",
                 "inventory": "holdfast",
                 "job_type": "check" if job.check else "run",

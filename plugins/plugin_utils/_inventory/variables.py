@@ -159,6 +159,18 @@ SETTINGS = {
     "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration.", CHANGE),
     "holdfast_environment": Setting("dict", "Environment variables of the servers' processes, which may be secrets.", CHANGE),
     "holdfast_extras": Setting("list", "Optional features to include in the holdfast archive, such as aws.", BUILD),
+    # Mounts, policies and roles
+    "holdfast_config": Setting(
+        "list",
+        "The API objects to manage, such as mounts, policies, roles and users. Each entry has `path`, `data`, `write_only` and `state`.",
+        "build, configure",
+    ),
+    "holdfast_config_prune": Setting(
+        "list", "API paths below which every object that holdfast_config does not name is deleted.", "build, configure"
+    ),
+    "holdfast_config_resend": Setting(
+        "bool", "Send the `write_only` values of holdfast_config again, such as changed passwords.", "build, configure", "false"
+    ),
     # PostgreSQL
     "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
     "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
@@ -226,7 +238,7 @@ SETTINGS = {
     "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
     # General
     "holdfast_confirm": Setting(
-        "str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission, recover_quorum"
+        "str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission, recover_quorum, build, configure"
     ),
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal.", "clean"),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),

@@ -151,6 +151,11 @@ class Plan:
         """Return whether the data is in PostgreSQL. Raft then only elects the active server (ha_storage)."""
         return self.variables.text("holdfast_storage", "raft") != "raft"
 
+    @functools.cached_property
+    def has_config(self) -> bool:
+        """Return whether the inventory declares API objects, or paths to prune."""
+        return bool(self.variables.value("holdfast_config") or self.variables.value("holdfast_config_prune"))
+
     def api(self, kept: bool = False) -> Options:
         """Return the value for holdfast_api: the servers' URLs, the CA, and where to read the unseal keys and the token.
 

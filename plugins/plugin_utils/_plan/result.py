@@ -96,6 +96,7 @@ class PlanResult(t.TypedDict, total=False):
     certificates_due: bool
     seal_key_due: bool
     audited: bool
+    configures: bool
 
     # status
     inspecting: list[str]

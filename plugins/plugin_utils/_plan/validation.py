@@ -14,6 +14,8 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
@@ -276,6 +278,32 @@ def check_snapshot_storage(plan: Plan) -> str:
     return f"{fault}. Nothing was changed" if fault else ""
 
 
+def check_config(plan: Plan) -> str:
+    """Refuse an invalid holdfast_config or holdfast_config_prune."""
+    variable = "holdfast_config"
+    try:
+        for entry in entries.parse(plan.variables.value(variable) or []):
+            if entry.is_mount:
+                mounts.declared(entry)
+        variable = "holdfast_config_prune"
+        paths = pruning.parse(plan.variables.names(variable))
+    except RaftError as exc:
+        return f"Nothing was changed, because {variable} is invalid: {exc}"
+    if paths and not plan.variables.has("holdfast_config"):
+        return (
+            f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. Nothing was changed. "
+            "If you want that, set holdfast_config to []"
+        )
+    return ""
+
+
+def check_config_is_set(plan: Plan) -> str:
+    """Refuse to run the playbook configure without a configuration, which would report success for a misplaced variable."""
+    if plan.variables.has("holdfast_config"):
+        return ""
+    return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
+
+
 def snapshot_given(plan: Plan) -> str:
     """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
     return plan.variables.path("holdfast_snapshot_file")
@@ -283,7 +311,8 @@ def snapshot_given(plan: Plan) -> str:
 
 BUILD = (check_managed_servers, check_unique_settings, check_ca_change_covers_all, check_pgp_keys_with_seal, check_seal_key_storage)
 RULES: dict[str, tuple[Rule, ...]] = {
-    "build": BUILD,
+    "build": (*BUILD, check_config),
+    "configure": (check_config, check_config_is_set),
     "grow": (*BUILD, check_ca_is_present),
     "upgrade": BUILD,
     "rotate_certificates": (

@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+- name: Apply holdfast_config
+  holdfast.raft.api_objects:
+    namespace: ""
+    objects: "{{ holdfast_config | default([], true) }}"
+    prune: "{{ holdfast_config_prune | default([], true) | holdfast.raft.names }}"
+    resend_write_only: "{{ holdfast_config_resend | default('') | holdfast.raft.flag(false) }}"
+    allow_unmount: "{{ holdfast_confirm | default('') | string == holdfast_plan.name }}"
+    wait_timeout: "{{ _hf_wait_timeout }}"
+  register: _hf_configured
+  run_once: true
+
+- name: Show what was configured
+  ansible.builtin.debug:
+    msg: "{{ _hf_configured.msg }}"
+  run_once: true

@@ -1,0 +1,59 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""One planned change of a configuration, and its diff."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields
+
+HIDDEN, HIDDEN_NEW = "(hidden)", "(hidden, written)"
+
+
+@dataclasses.dataclass(frozen=True)
+class Change:
+    """An entry with the state of its object.
+
+    `actual` holds the object's fields, or None if it does not exist. `fields` names the declared fields that differ. If `secret` is true,
+    no value of the object may be shown.
+    """
+
+    entry: Entry
+    actual: Fields | None = dataclasses.field(repr=False)
+    fields: t.Sequence[str] = ()
+    secret: bool = False
+
+    @property
+    def is_due(self) -> bool:
+        """Return whether the object differs from its entry."""
+        return (self.actual is None or bool(self.fields)) if self.entry.present else self.actual is not None
+
+    def diff(self) -> dict[str, str]:
+        """Return the change in Ansible's diff format. It shows only the declared fields that differ, and no write-only value."""
+        entry, actual = self.entry, self.actual or {}
+        names = list(entry.data) if self.actual is None else self.fields
+        before = {name: HIDDEN if self.secret else actual[name] for name in names if name in actual}
+        after = {name: HIDDEN_NEW if self.secret else entry.data[name] for name in names} if entry.present else {}
+        after.update(dict.fromkeys(entry.write_only, HIDDEN_NEW))
+        return {
+            "before_header": entry.path,
+            "after_header": entry.path,
+            "before": _lines("absent" if self.actual is None else "present", before),
+            "after": _lines("present" if entry.present else "absent", after),
+        }
+
+
+def _lines(state: str, fields: Fields) -> str:
+    """Return fields as text, with a line for each line of a policy or certificate."""
+    lines = [f"state: {state}"]
+    for name, value in fields.items():
+        if isinstance(value, str) and "\n" in value:
+            lines += [f"{name}: |", *(f"  {line}" for line in value.splitlines())]
+        else:
+            lines.append(f"{name}: {value if isinstance(value, str) else json.dumps(value, sort_keys=True)}")
+    return "\n".join(lines) + "\n"

@@ -1,0 +1,156 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The entries of a declared configuration, and their validation before any server is contacted."""
+
+from __future__ import annotations
+
+import dataclasses
+import difflib
+import json
+import re
+import typing as t
+from urllib.parse import quote
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
+
+Fields = t.Mapping[str, t.Any]
+
+KEYS = ("path", "data", "write_only", "state")
+POLICIES = "sys/policies/acl"
+# Other spellings of a path, each with the one that is used instead.
+ALIASES = ((r"^v1/", ""), (r"^sys/mounts/auth/", "sys/auth/"), (r"^sys/policy(?=/|$)", POLICIES))
+MOUNT = re.compile(r"sys/(?:mounts|auth)/.+")
+# Fields that no server returns. In `data`, they would appear in the diff before the run fails.
+SECRET_FIELDS = (
+    "password",
+    "password_hash",
+    "bindpass",
+    "secret_key",
+    "client_secret",
+    "oidc_client_secret",
+    "token_reviewer_jwt",
+    "private_key",
+    "pem_bundle",
+)
+
+
+@dataclasses.dataclass(frozen=True)
+class Entry:
+    """One object of the API. The fields in `data` are compared with the server's. Those in `write_only` are only sent."""
+
+    path: str
+    data: Fields = dataclasses.field(default_factory=dict, repr=False)
+    write_only: Fields = dataclasses.field(default_factory=dict, repr=False)
+    present: bool = True
+
+    @property
+    def is_mount(self) -> bool:
+        """Return whether the entry is a secrets engine or an auth method."""
+        return bool(MOUNT.fullmatch(self.path))
+
+    @property
+    def body(self) -> Fields:
+        """Return the body of the request that writes the object."""
+        return merged(self.data, self.write_only)
+
+
+def escaped(path: str) -> str:
+    """Return `path` as it appears in a URL."""
+    return quote(path, safe="/@:")
+
+
+def merged(first: Fields, second: Fields) -> Fields:
+    """Return the fields of both mappings, merging nested mappings too."""
+    found = dict(first)
+    for name, value in second.items():
+        nested = isinstance(value, dict) and isinstance(found.get(name), dict)
+        found[name] = merged(found[name], value) if nested else value
+    return found
+
+
+def suggestion(name: str, known: t.Iterable[str], similarity: float = 0.8) -> str:
+    """Return a question that suggests the known name most like `name`, or an empty string if none is like it."""
+    like = difflib.get_close_matches(name, list(known), n=1, cutoff=similarity)
+    return f"; did you mean {like[0]}?" if like else ""
+
+
+def api_path(given: t.Any) -> str:
+    """Return an API path in its usual spelling. Raise RaftError if `given` is not a path."""
+    if not isinstance(given, str) or not given.strip("/ "):
+        raise RaftError("its path is missing or is not text; an example is sys/mounts/apps")
+    path = given.strip().strip("/")
+    if {"", ".", ".."} & set(path.split("/")):
+        raise RaftError(f"{path} has an empty or relative part; give the path after /v1/, such as sys/mounts/apps")
+    for pattern, replacement in ALIASES:
+        path = re.sub(pattern, replacement, path)
+    return path
+
+
+def parse(given: t.Any) -> list[Entry]:
+    """Return the entries of a configuration. Raise RaftError for the first invalid one, without quoting its values."""
+    if not isinstance(given, list):
+        raise RaftError("it must be a list of entries such as {path: sys/mounts/apps, data: {type: kv-v2}}")
+    entries: list[Entry] = []
+    numbers: dict[str, int] = {}
+    for number, item in enumerate(given, 1):
+        try:
+            entry = _entry(item)
+        except RaftError as exc:
+            raise RaftError(f"entry {number}: {exc}") from None
+        if (first := numbers.setdefault(api_path(item["path"]), number)) != number:
+            raise RaftError(f"entries {first} and {number} have the same path, {entry.path}; merge them")
+        entries.append(entry)
+    return entries
+
+
+def _entry(item: t.Any) -> Entry:
+    if not isinstance(item, dict):
+        raise RaftError("it must be a dictionary with path and data")
+    for key in item:
+        if key not in KEYS:
+            raise RaftError(f"it has the unknown key {key}{suggestion(str(key), KEYS, 0.7) or '; the fields of the object belong in data'}")
+    path, state = api_path(item.get("path")), item.get("state") or "present"
+    if state not in ("present", "absent"):
+        raise RaftError(f"the state of {path} must be present or absent")
+    if state == "absent":
+        if MOUNT.fullmatch(path) and path.endswith("/tune"):
+            raise RaftError(f"{path} cannot be absent; set its fields to their defaults instead")
+        return Entry(path, present=False)
+    data, write_only = (_fields(item, key, path) for key in ("data", "write_only"))
+    if secret := _secret_field(path, data):
+        raise RaftError(f"{secret} of {path} is a secret that the server never returns; move it from data to write_only")
+    if path.startswith(f"{POLICIES}/"):
+        data = _policy(path, data)
+    if MOUNT.fullmatch(path) and path.endswith("/tune"):
+        outer = {name: value for name, value in data.items() if name in ("description", "options", "plugin_version")}
+        path, data = path[: -len("/tune")], {**outer, "config": {name: value for name, value in data.items() if name not in outer}}
+    return Entry(path, data, write_only)
+
+
+def _fields(item: Fields, key: str, path: str) -> Fields:
+    found = item.get(key)
+    if found is not None and not isinstance(found, dict):
+        raise RaftError(f"{key} of {path} must be a dictionary of fields")
+    return found or {}
+
+
+def _secret_field(path: str, data: Fields) -> str:
+    """Return a field of an auth method's object that belongs in write_only. A secrets engine may be KV, which returns every field."""
+    return next((name for name in SECRET_FIELDS if name in data), "") if path.startswith("auth/") else ""
+
+
+def _policy(path: str, data: Fields) -> Fields:
+    """Return the fields of a policy, with its rules as text in `policy`. Raise RaftError if they are missing or unreadable."""
+    text = data.get("policy", data.get("rules"))
+    if isinstance(text, dict):  # ansible-core before 2.19 converts a JSON string to a dictionary.
+        text = json.dumps(text)
+    if not isinstance(text, str) or not text.strip():
+        raise RaftError(f"{path} needs the field policy in data, as HCL or JSON")
+    try:
+        tokens(text)
+    except RaftError as exc:
+        raise RaftError(f"{path}: {exc}") from None
+    return {**{name: value for name, value in data.items() if name != "rules"}, "policy": text}

@@ -1,0 +1,129 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Secrets engines and auth methods. Unlike other objects, they are enabled once and changed through `tune` afterwards."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._config import values
+from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields, escaped, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
+
+Table = t.Mapping[str, Fields]  # The mounts by the prefix of their paths, such as `apps/` and `auth/userpass/`.
+
+KV_ALIASES = {"kv-v1": "1", "kv-v2": "2"}
+FIXED = ("type", "local", "seal_wrap", "external_entropy_access")  # These cannot be tuned.
+TUNED = ("description", "plugin_version")
+FIELDS = (*FIXED, *TUNED, "config", "options")
+# A lockout setting is read under another name than it is written.
+LOCKOUT = {
+    "user_lockout_threshold": "lockout_threshold",
+    "user_lockout_duration": "lockout_duration",
+    "user_lockout_counter_reset_duration": "lockout_counter_reset_duration",
+    "user_lockout_disable": "lockout_disable",
+}
+NESTED = ("config", "options", "config.user_lockout_config")
+
+
+def read_table(client: Client) -> Table:
+    """Return all mounts. A token that may not list them gets those on which it has any permission."""
+    try:
+        engines, methods = client.get("sys/mounts").data, client.get("sys/auth").data
+    except Forbidden:
+        visible = client.get("sys/internal/ui/mounts").data
+        engines, methods = visible.get("secret") or {}, visible.get("auth") or {}
+    return {**engines, **{f"auth/{path}": mount for path, mount in methods.items()}}
+
+
+def prefix_of(entry: Entry) -> str:
+    """Return the prefix of the paths that the mount `entry` serves."""
+    return f"{entry.path.removeprefix('sys/').removeprefix('mounts/')}/"
+
+
+def containing(table: Table, path: str) -> str:
+    """Return the prefix of the mount that serves `path`, or an empty string."""
+    return max((prefix for prefix in table if f"{path}/".startswith(prefix)), key=len, default="")
+
+
+def kv_version(mount: Fields) -> int:
+    """Return the version of a KV mount, or 0 for any other type. A cubbyhole works like version 1."""
+    if mount.get("type") not in ("kv", "generic", "cubbyhole"):
+        return 0
+    return 2 if str((mount.get("options") or {}).get("version")) == "2" else 1
+
+
+def declared(entry: Entry) -> Fields:
+    """Return the fields of a mount as the server would list them. Raise RaftError for a field that mounts do not have."""
+    data = dict(entry.body)
+    for name, value in data.items():
+        if name not in FIELDS:
+            hint = suggestion(name, FIELDS) or "; settings such as default_lease_ttl belong in config, and version belongs in options"
+            raise RaftError(f"{entry.path}: a mount has no field {name}{hint}")
+        if name in NESTED and not isinstance(value, dict):
+            raise RaftError(f"{entry.path}: {name} must be a dictionary")
+    if version := KV_ALIASES.get(str(data.get("type"))):
+        data.update(type="kv", options={**data.get("options", {}), "version": version})
+    if "options" in data:  # Servers accept only text here.
+        data["options"] = {name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in data["options"].items()}
+    return data
+
+
+def compare(entry: Entry, table: Table) -> Change:
+    """Compare a mount with its entry. The nested fields of the result have names such as `config.max_lease_ttl`."""
+    mount = table.get(prefix_of(entry))
+    if not entry.present:
+        return Change(entry, mount)
+    wanted = {name: value for name, value in _flat(declared(entry)).items() if name not in _flat(entry.write_only)}
+    shown = Entry(entry.path, wanted, entry.write_only)
+    if mount is None:
+        return Change(shown, None)
+    actual = _flat(mount)
+    if kv_version(mount) == 1:
+        actual["options.version"] = "1"
+    return Change(shown, actual, values.differing(wanted, actual))
+
+
+def check(entry: Entry, table: Table) -> None:
+    """Raise RaftError if the mount could match its entry only by being removed, with all its data."""
+    change = compare(entry, table)
+    if not entry.present:
+        return
+    if change.actual is None:
+        if not entry.data.get("type"):
+            raise RaftError(f"{entry.path} is not mounted, and its entry has no type; add one, such as data: {{type: kv-v2}}")
+        return
+    downgrade = ["options.version"] if kv_version(table[prefix_of(entry)]) == 2 else []
+    if name := next((name for name in change.fields if name in (*FIXED, *downgrade)), ""):
+        raise RaftError(
+            f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be changed. Use another "
+            "path, or remove the mount and its data with state: absent first"
+        )
+
+
+def apply(client: Client, entry: Entry, table: Table) -> None:
+    """Enable a mount if it is missing, and tune the settings that differ."""
+    data = declared(entry)
+    config = {name: str(value) if name.endswith("_ttl") else value for name, value in data.get("config", {}).items()}
+    if prefix_of(entry) not in table:
+        initial = {name: value for name, value in config.items() if name != "user_lockout_config"}  # Only `tune` accepts it.
+        client.put(escaped(entry.path), {**data, "config": initial})
+        table = read_table(client)
+    due = {name.split(".")[0] for name in compare(entry, table).fields}
+    body = {name: data[name] for name in (*TUNED, "options") if name in due}
+    if "config" in due:
+        body.update(config)
+    if body:
+        client.put(f"{escaped(entry.path)}/tune", body)
+
+
+def _flat(fields: Fields, prefix: str = "") -> dict[str, t.Any]:
+    found: dict[str, t.Any] = {}
+    for key, value in fields.items():
+        name = prefix + LOCKOUT.get(key, key)
+        found.update(_flat(value or {}, f"{name}.") if name in NESTED else {name: value})
+    return found

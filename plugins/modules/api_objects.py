@@ -1,0 +1,199 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: api_objects
+short_description: Manage mounts, policies, roles, users and other API objects of holdfast, OpenBao or Vault
+version_added: 0.3.0
+description:
+  - Makes the objects at any API paths match a list of entries. Secrets engines and auth methods are enabled first, and the other entries
+    are written in their order. Nothing is deleted until they are all in place.
+  - An object is written only if one of its declared fields differs. Different spellings of a value, such as V(20m) and V(1200), are equal.
+  - Servers ignore a misspelt field silently. The module refuses a field that resembles one in the path's help. It also reads the objects
+    again after writing, and fails if a field is missing or has another value.
+  - A path that cannot be read, such as C(auth/approle/role/NAME/secret-id), is an action and is refused.
+  - The token needs permission to read every path, and to write those that differ.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+options:
+  objects:
+    description: The objects to manage.
+    type: list
+    elements: dict
+    required: true
+    suboptions:
+      path:
+        description: The API path after C(/v1/), such as V(sys/mounts/apps) or V(auth/userpass/users/ann).
+        type: str
+        required: true
+      data:
+        description:
+          - The fields that are compared with the server's. If one differs, all of them are written.
+          - They appear in the diff, except for those of KV secrets.
+        type: dict
+      write_only:
+        description:
+          - Fields that are secret, or that the server does not return. They are never compared or shown.
+          - They are sent whenever the object is written. See O(resend_write_only).
+        type: dict
+      state:
+        description: Whether the object should exist. Removing a mount needs O(allow_unmount).
+        type: str
+        choices: [present, absent]
+        default: present
+  prune:
+    description:
+      - API paths, such as V(auth/userpass/users), below which every object that O(objects) does not name is deleted.
+      - Mounts, built-in policies, the token's own policies and names that start with C(holdfast-) are never pruned.
+    type: list
+    elements: str
+    default: []
+  resend_write_only:
+    description: Write every object that has O(objects[].write_only) fields, even if its other fields match. Use it to change a password.
+    type: bool
+    default: false
+  allow_unmount:
+    description: Allow O(objects[].state=absent) to remove a secrets engine, an auth method or a namespace, with all its data.
+    type: bool
+    default: false
+  wait_timeout:
+    description: Seconds to wait for a leader, and for a KV mount to finish its upgrade to version 2.
+    type: int
+    default: 60
+seealso:
+  - module: holdfast.raft.acl_policy
+"""
+
+EXAMPLES = r"""
+- name: Let Ann read the secrets of the web application, and remove all other users
+  holdfast.raft.api_objects:
+    url: https://10.0.0.1:8200
+    token_file: ~/.holdfast/init.json
+    objects:
+      - {path: sys/mounts/apps, data: {type: kv-v2}}
+      - {path: sys/auth/userpass, data: {type: userpass}}
+      - {path: sys/policies/acl/web, data: {policy: 'path "apps/data/web" { capabilities = ["read"] }'}}
+      - path: auth/userpass/users/ann
+        data: {token_policies: [web], token_ttl: 8h}
+        write_only: {password: "{{ vaulted_password }}"}
+    prune: [auth/userpass/users]
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+written:
+  description: The paths that were created or changed.
+  returned: success, and failure after a change
+  type: list
+  elements: str
+  sample: [sys/mounts/apps, auth/userpass/users/ann]
+deleted:
+  description: The paths that were deleted.
+  returned: success, and failure after a change
+  type: list
+  elements: str
+  sample: [auth/userpass/users/bob]
+msg:
+  description: A summary of the run.
+  returned: always
+  type: str
+  sample: "configuration: 4 objects, 2 written, 1 deleted"
+"""
+
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
+from ansible_collections.holdfast.raft.plugins.module_utils._config.run import Run
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+
+
+class QuietModule(AnsibleModule):  # type: ignore[misc]
+    """A module that keeps its arguments out of the system log and of verbose output, because `data` may hold KV secrets."""
+
+    def log(self, msg: str, log_args: t.Any = None) -> None:
+        """Log nothing."""
+
+    def exit_json(self, **kwargs: t.Any) -> None:
+        super().exit_json(**{**kwargs, "invocation": {}})
+
+    def fail_json(self, msg: str, **kwargs: t.Any) -> None:
+        super().fail_json(msg=msg, **{**kwargs, "invocation": {}})
+
+
+def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:
+    """Return the part of the module's result that lists `changes`."""
+    return {
+        "changed": bool(changes),
+        "written": list(dict.fromkeys(change.entry.path for change in changes if change.entry.present)),
+        "deleted": [change.entry.path for change in changes if not change.entry.present],
+        "diff": [change.diff() for change in changes],
+    }
+
+
+def run(module: AnsibleModule) -> dict[str, t.Any]:
+    params = module.params
+    try:
+        wanted, prune = entries.parse(params["objects"]), pruning.parse(params["prune"])
+        leader = _module.cluster_of(module).leader()
+        job = Run(leader, _module.waiter_of(module), wanted, prune, params["resend_write_only"], params["allow_unmount"])
+        changes = job.plan()
+    except RaftError as exc:
+        exc.args = (f"Nothing was configured: {exc}",)
+        raise
+    for warning in job.warnings:
+        _module.warn(module, warning)
+    if not module.check_mode:
+        try:
+            job.apply(changes)
+        except RaftError as exc:
+            exc.details.update(outcome(job.done))
+            raise
+    result = outcome(changes if module.check_mode else job.done)
+    verb = "would be " if module.check_mode else ""
+    counts = "".join(f", {len(result[what])} {verb}{what}" for what in ("written", "deleted") if result[what])
+    return {**result, "msg": f"configuration: {len(wanted)} {'object' if len(wanted) == 1 else 'objects'}{counts or ', all in place'}"}
+
+
+def main() -> None:
+    module = QuietModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(namespaced=True),
+            "objects": {
+                "type": "list",
+                "elements": "dict",
+                "required": True,
+                "options": {
+                    "path": {"type": "str", "required": True},
+                    "data": {"type": "dict"},
+                    "write_only": {"type": "dict", "no_log": True},
+                    "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+                },
+            },
+            "prune": {"type": "list", "elements": "str", "default": []},
+            "resend_write_only": {"type": "bool", "default": False},
+            "allow_unmount": {"type": "bool", "default": False},
+            "wait_timeout": {"type": "int", "default": 60},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Configuration as code on real servers: holdfast, and the OpenBao or Vault that BAO_BIN names."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+import typing as t
+
+import pytest
+import yaml
+from local_cluster import ROOT, collections_path
+from single_server import HOLDFAST, Api, SingleServer
+
+sys.path.insert(0, str(collections_path()))
+
+from ansible_collections.holdfast.raft.plugins.modules import api_objects
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+
+LIVE = os.environ.get("BAO_BIN", "")
+PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *([pytest.param(LIVE, marks=pytest.mark.live, id="live")] if LIVE else [])]
+PASSWORD = "correct-horse-battery"
+RULES = 'path "apps/data/web" {\n  capabilities = ["read"]\n}\n'
+
+
+@pytest.fixture(scope="module", params=PRODUCTS)
+def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[SingleServer]:
+    with SingleServer(request.param, tmp_path_factory.mktemp("configured")) as found:
+        yield found
+
+
+def apply(server: SingleServer, *objects: object, check: bool = False, **options: object) -> dict[str, t.Any]:
+    return run_module(api_objects.main, server.options(objects=list(objects), **options), check)
+
+
+def entry(path: str, write_only: object = None, **data: object) -> dict[str, t.Any]:
+    return {"path": path, "data": data, "write_only": write_only}
+
+
+def absent(path: str) -> dict[str, str]:
+    return {"path": path, "state": "absent"}
+
+
+def settles(server: SingleServer, *objects: object, **options: object) -> dict[str, t.Any]:
+    """Apply a change, which check mode must predict and a second run must find in place."""
+    predicted = apply(server, *objects, check=True, **options)
+    result = apply(server, *objects, **options)
+    assert result["changed"]
+    assert (predicted["written"], predicted["deleted"]) == (result["written"], result["deleted"])
+    assert not apply(server, *objects, **options)["changed"]
+    return result
+
+
+def exists(server: SingleServer, path: str) -> bool:
+    return server.request("GET", path).ok
+
+
+def login(server: SingleServer, mount: str, password: str) -> str:
+    response = server.request("PUT", f"auth/{mount}/login/ann", {"password": password})
+    return response.json()["auth"]["client_token"] if response.ok else ""
+
+
+def test_every_spelling_settles(server: SingleServer) -> None:
+    lockout = {"lockout_threshold": "7", "lockout_duration": "5m", "lockout_counter_reset_duration": "6m"}
+    settles(
+        server,
+        entry("auth/roles/role/Web", token_ttl="20m", token_max_ttl="1d", secret_id_num_uses="5", bind_secret_id="true", role_id="web-id"),
+        entry("auth/roles/role/net", token_bound_cidrs=["10.0.0.1/32"], secret_id_bound_cidrs="10.0.0.1/32", token_policies="b, A"),
+        entry("auth/roles/role/old", policies=["web"], period="1h", token_bound_cidrs=[]),
+        entry("auth/token/roles/Job", allowed_policies="b, A", orphan=True, token_period="720h", token_bound_cidrs=["10.0.0.1/32"]),
+        entry("/v1/sys/policy/Spelt", policy={"path": {"a": {"capabilities": ["read"]}}}),
+        entry("spelt/config", delete_version_after="720h", max_versions="3"),
+        entry("spelt/metadata/a b", custom_metadata={"owner": "web"}, delete_version_after=20),
+        entry("sys/mounts/spelt", type="kv", options={"version": 2}, description="one", config={"default_lease_ttl": 0}),
+        entry("sys/mounts/plain/deep", type="kv", options={"version": 1}),
+        entry("sys/auth/roles", type="approle", config={"max_lease_ttl": "48h", "user_lockout_config": lockout}),
+        entry("sys/auth/token/tune", default_lease_ttl="700h"),
+    )
+    assert server.request("GET", "auth/roles/role/web/role-id").json()["data"]["role_id"] == "web-id"
+
+
+def test_a_mount_is_tuned_but_never_replaced(server: SingleServer) -> None:
+    settles(server, entry("sys/mounts/tuned", type="kv-v2", config={"max_lease_ttl": "2h"}), entry("tuned/data/a", data={"v": "kept"}))
+    tuned = settles(server, entry("sys/mounts/tuned", type="kv", description="new", config={"max_lease_ttl": 0}))
+    assert "config.max_lease_ttl: 7200" in tuned["diff"][0]["before"]
+    for data, message in (({"type": "pki"}, "has type kv, not pki"), ({"type": "kv-v1"}, "version 2, not 1"), ({"local": True}, "local")):
+        with pytest.raises(ModuleFailed, match=message):
+            apply(server, entry("sys/policies/acl/never", policy=RULES), entry("sys/mounts/tuned", **data))
+    with pytest.raises(ModuleFailed, match="holdfast_confirm"):
+        apply(server, entry("sys/policies/acl/never", policy=RULES), absent("sys/mounts/tuned"))
+    assert exists(server, "tuned/data/a")
+    assert not exists(server, "sys/policies/acl/never")
+    assert settles(server, absent("sys/mounts/tuned"), absent("tuned/data/a"), allow_unmount=True)["deleted"] == ["sys/mounts/tuned"]
+
+
+def test_a_kv_mount_is_upgraded(server: SingleServer) -> None:
+    settles(server, entry("sys/mounts/grown", type="kv"), entry("grown/a", v="kept"))
+    settles(server, entry("sys/mounts/grown", type="kv-v2"), entry("grown/data/b", data={"v": "new"}))
+    assert server.request("GET", "grown/data/a").json()["data"]["data"] == {"v": "kept"}
+
+
+def test_write_only_values_are_hidden_and_sent_again_on_request(server: SingleServer) -> None:
+    mount = entry("sys/auth/people", type="userpass")
+    result = settles(server, mount, entry("auth/people/users/ann", {"password": PASSWORD}, token_ttl="1h"))
+    assert PASSWORD not in json.dumps(result)
+    changed = entry("auth/people/users/ann", {"password": "another-password"}, token_ttl="1h")
+    assert not apply(server, mount, changed)["changed"]
+    assert login(server, "people", PASSWORD)
+    assert apply(server, mount, changed, resend_write_only=True)["written"] == ["auth/people/users/ann"]
+    assert login(server, "people", "another-password")
+    with pytest.raises(ModuleFailed, match=r"has no field pasword; did you mean password\?"):
+        apply(server, entry("auth/people/users/ann", {"pasword": PASSWORD}, token_ttl="2h"))
+
+
+def test_kv_secrets_are_compared_exactly_and_never_shown(server: SingleServer) -> None:
+    mounts = (entry("sys/mounts/one", type="kv"), entry("sys/mounts/two", type="kv-v2"))
+    for value in ("1200s", "20m"):
+        result = settles(server, *mounts, entry("one/a", password=value), entry("two/data/a", {"data": {"k": "x9"}}, data={"v": value}))
+        assert not re.search("1200s|20m|x9", json.dumps(result))
+    assert server.request("GET", "two/data/a").json()["data"]["data"] == {"v": "20m", "k": "x9"}
+
+
+def test_an_ignored_field_fails_the_run_before_anything_is_deleted(server: SingleServer) -> None:
+    mount = entry("sys/auth/typed", type="approle")
+    with pytest.raises(ModuleFailed, match=r"has no field token_tll; did you mean token_ttl\?"):
+        apply(server, mount, entry("auth/typed/role/web", token_tll="20m"))
+    assert not exists(server, "auth/typed/role/web")
+    apply(server, entry("auth/typed/role/other", token_ttl=5))
+    with pytest.raises(ModuleFailed, match="role/web has no field lifetime; check its spelling") as failure:
+        apply(server, entry("auth/typed/role/web", lifetime="20m"), prune=["auth/typed/role"])
+    assert failure.value.result["written"] == ["auth/typed/role/web"]
+    assert exists(server, "auth/typed/role/other")
+    with pytest.raises(ModuleFailed, match=r"did you mean config\.max_lease_ttl"):
+        apply(server, entry("sys/auth/typed", type="approle", config={"max_lease_tll": "1h"}))
+
+
+@pytest.mark.parametrize(
+    ("wrong", "message"),
+    [
+        (entry("auth/known/role/web/secret-id"), "it is an action"),
+        (entry("auth/known/role/web", token_tll=5), "did you mean token_ttl"),
+        (entry("auth/known/rolls/web", token_ttl=5), "the server has no path"),
+        (entry("auth/unknown/role/web", token_ttl=5), "no mount"),
+        (entry("known/web", v="x"), "the secret's path is known/data/web"),
+        (entry("known/data/web", v="x"), "one level deeper"),
+        (entry("sys/mounts/new"), "has no type"),
+        (entry("sys/mounts/new", type="kv", max_lease_ttl="1h"), "belong in config"),
+        (entry("sys/policies/acl/NEVER", policy=RULES), "not case-sensitive"),
+    ],
+)
+def test_bad_input_changes_nothing(server: SingleServer, wrong: object, message: str) -> None:
+    apply(
+        server, entry("sys/auth/known", type="approle"), entry("sys/mounts/known", type="kv-v2"), entry("auth/known/role/web", token_ttl=5)
+    )
+    with pytest.raises(ModuleFailed, match=message):
+        apply(server, entry("sys/policies/acl/never", policy=RULES), wrong)
+    assert not exists(server, "sys/policies/acl/never")
+
+
+def test_pruning_deletes_only_what_is_undeclared(server: SingleServer) -> None:
+    mounts = (entry("sys/auth/pruned", type="approle"), entry("sys/mounts/pruned", type="kv-v2"))
+    kept = (entry("auth/pruned/role/Web", token_ttl=5), entry("pruned/data/a/b", data={"v": 1}))
+    others = (entry("auth/pruned/role/old", token_ttl=5), entry("pruned/data/a/B", data={"v": 1}))
+    apply(server, *mounts, *kept, *others, entry("auth/pruned/role/holdfast-job", token_ttl=5))
+    result = settles(server, *kept, prune=["auth/pruned/role", "pruned/metadata"])
+    assert result["deleted"] == ["auth/pruned/role/old", "pruned/metadata/a/B"]
+    assert exists(server, "pruned/data/a/b")
+    for path, message in (("auth/prune/role", "no mount serves it"), ("pruned/data", "lists its secrets below pruned/metadata")):
+        with pytest.raises(ModuleFailed, match=message):
+            apply(server, prune=[path])
+
+
+def test_a_limited_token_keeps_its_own_policy(server: SingleServer) -> None:
+    rules = 'path "sys/policies/acl/*" { capabilities = ["create", "read", "update", "delete", "list"] }\n'
+    rules += 'path "limited/*" { capabilities = ["read"] }'
+    policies = (entry(f"sys/policies/acl/{name}", policy=rules) for name in ("admin", "stale", "holdfast-status"))
+    apply(server, *policies, entry("sys/mounts/limited", type="kv"), entry("limited/a", v="1"))
+    token = server.request("PUT", "auth/token/create", {"policies": ["admin"]}).json()["auth"]["client_token"]
+    with pytest.raises(ModuleFailed, match="allows to update limited/a"):
+        apply(server, entry("limited/a", v="2"), prune=["sys/policies/acl"], token=token)
+    assert "sys/policies/acl/stale" in settles(server, entry("limited/a", v="1"), prune=["sys/policies/acl"], token=token)["deleted"]
+    left = set(server.request("LIST", "sys/policies/acl").json()["data"]["keys"])
+    assert left - {"default-ceiling"} == {"admin", "default", "holdfast-status", "root"}
+
+
+@pytest.mark.slow
+def test_the_playbook_applies_the_example_of_the_manual(server: SingleServer) -> None:
+    example = yaml.safe_load(re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "configure.md").read_text())[0])
+    example["holdfast_config"].append(entry("apps/data/web", data={"v": "a-kv-value"}))
+    (server.home / "web.hcl").write_text(RULES)
+    variables = {**example, "vaulted_password_of_ann": PASSWORD}
+
+    predicted = server.play("configure", "--check", "--diff", "-vvv", **variables)
+    assert '+ path "apps/data/web" {' in predicted
+    assert not exists(server, "sys/policies/acl/web")
+    applied = server.play("configure", "--diff", "-vvv", **variables)
+    assert "8 written" in applied
+    assert not re.search(f"{PASSWORD}|a-kv-value", predicted + applied)
+    assert Api(server.url, login(server, "userpass", PASSWORD)).request("GET", "apps/data/web").ok
+    assert "changed=0" in server.play("configure", "-e", "holdfast_force=true", **variables)
+
+    refusal = server.play("configure", fails=True, holdfast_config_prune=["auth/userpass/users"])
+    assert "would delete everything below auth/userpass/users" in refusal
+    assert "1 deleted" in server.play("configure", "-e", "holdfast_confirm=holdfast", holdfast_config=[absent("sys/mounts/apps")])
