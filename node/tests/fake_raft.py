@@ -248,7 +248,7 @@ class FakeCluster:
         others = [cluster for cluster in self.world.candidates() if cluster is not self]
         self.world.elect(others[0] if others else None)
 
-    reads = format = 3
+    reads = format = 4
 
     async def finish_upgrade(self) -> None:
         assert self.is_leader()

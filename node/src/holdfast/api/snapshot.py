@@ -17,7 +17,7 @@ from holdfast.core.metrics import LAST_SNAPSHOT_KEY
 from holdfast.core.request import BodyFormat, Namespaces, Request
 from holdfast.core.router import Route
 from holdfast.core.seal.rekey_response import RESPONSE_KEY
-from holdfast.core.upgrade_guard import SAFEGUARDED_PREFIXES, SAFEGUARDS_FORMAT
+from holdfast.core.upgrade_guard import later_prefixes
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
@@ -122,9 +122,8 @@ async def _restore_force(core: HoldfastCore, request: Request) -> Response | Non
 async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Response | None:
     restorer, stream = _restorer(core), request.stream
     assert stream is not None
-    unfinished = core.cluster is not None and core.cluster.format < SAFEGUARDS_FORMAT
     try:
-        await restorer.restore(stream, force, SAFEGUARDED_PREFIXES if unfinished else ())
+        await restorer.restore(stream, force, later_prefixes(core.cluster))
     except SnapshotError as error:
         raise ApiError(400, str(error)) from None
     warnings = [*restorer.status.warnings, *await core.state_warnings()]

@@ -70,9 +70,9 @@ class TokenSettings:
             short = name.removeprefix("token_")
             by_older = short in self._older and given(data, short, kind)
             if given(data, name, kind):
-                record[name] = _read(data, name, kind)
+                record[name] = read(data, name, kind)
             elif by_older:
-                value = _read(data, short, kind)
+                value = read(data, short, kind)
                 record[name] = policy_names(value) if short == "policies" else value
             else:
                 continue
@@ -135,7 +135,8 @@ def policy_names(names: Iterable[str]) -> list[str]:
     return ["root"] if "root" in found else sorted(found)
 
 
-def _read(data: Mapping[str, Any], name: str, kind: str) -> Any:
+def read(data: Mapping[str, Any], name: str, kind: str) -> Any:
+    """Return the token setting `name` of a request in its stored form. Raises ApiError 400 if it is invalid."""
     if kind == "duration":
         return nanoseconds(data, name)
     if kind == "bool":

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from holdfast.auth.token.records import ROLE_PREFIX
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import RaftMembership
 
@@ -15,12 +16,18 @@ KEY_ROTATION_FORMAT: Final = 3  # The first format in which running servers pick
 SAFEGUARDS_FORMAT: Final = (
     3  # The first format with logins, response wrapping and audit devices. Earlier versions enforce none of these.
 )
+ROLES_AND_MOVES_FORMAT: Final = 4  # The first format with token roles, moves of mounts and upgrades of KV mounts.
 # A marker that is stored when an auth method is configured. It is a key because a snapshot reveals keys but not values.
 FORMAT_MARKER_KEY = "core/format"
-SAFEGUARDED_PREFIXES = (
-    FORMAT_MARKER_KEY,
-    "audit/",
-)  # Prefixes of the storage keys that exist only if those features are in use.
+# For each format, the prefixes of the storage keys that exist only if its features are in use.
+_PREFIXES = {SAFEGUARDS_FORMAT: (FORMAT_MARKER_KEY, "audit/"), ROLES_AND_MOVES_FORMAT: (ROLE_PREFIX,)}
+
+
+def later_prefixes(cluster: RaftMembership | None) -> tuple[str, ...]:
+    """Return the prefixes of the storage keys that the cluster must not hold until its upgrade is finished."""
+    if cluster is None:
+        return ()
+    return tuple(prefix for since, prefixes in _PREFIXES.items() if cluster.format < since for prefix in prefixes)
 
 
 def require_format(cluster: RaftMembership | None, wanted: int, what: str) -> None:

@@ -33,8 +33,8 @@ FOREIGN = (
     "Restore it into OpenBao or Vault, and copy the secrets over"
 )
 TOO_EARLY = (
-    "the snapshot has auth methods or audit devices, which an earlier version would not enforce; nothing was changed. "
-    "When every server runs the new version, run 'holdfast operator raft finish-upgrade', and restore it then"
+    "the snapshot has data that an earlier version would not enforce, such as auth methods, audit devices or token roles; "
+    "nothing was changed. When every server runs the new version, run 'holdfast operator raft finish-upgrade', and restore it then"
 )
 _GONE = "the upload was interrupted by the client or by the server that forwarded it; send the snapshot again"
 MISMATCH = (

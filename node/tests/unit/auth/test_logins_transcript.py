@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Replay of OpenBao 2.6.2 responses about auth methods, lockouts and response wrapping, in recorded order.
+"""Replay of OpenBao 2.6.2 responses about auth methods, token roles, mounts and response wrapping, in recorded order.
 
 A record consists of method, path, body, options, status and response. The options are:
 - `token` and `wrap`: the request's token and wrapping TTL.
 - `keep`: values of the response that later requests refer to as `<name>`.
+- `settle`: the request starts background work, which has ended before the next request.
 - `ours`: our status and first error or warning, where docs/compatibility.md documents a difference.
 """
 
@@ -38,6 +39,8 @@ async def test_logins_respond_as_recorded(dev: Any, scenario: str, monkeypatch: 
         ours, answer = await dev.call(method, fill(path), fill(body), token, wrap=wrap, address="127.0.0.1")
         for name, place in options.get("keep", {}).items():
             known[name] = answer[place.split(".")[0]][place.split(".")[1]]
+        if options.get("settle"):
+            await dev.core.unsealed().mounts.finish()
         if "ours" in options:
             status, text = options["ours"]
             answer, expected = (answer.get("errors") or answer["warnings"])[0] if answer else "", text

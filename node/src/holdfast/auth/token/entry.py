@@ -16,7 +16,8 @@ _FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
 _BOUND_CIDRS_FORMAT = (
     3  # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
 )
-_OPTIONAL = ("bound_cidrs", "internal_meta")
+_ROLE_FORMAT = 4  # The format of entries with a role, whose limits an earlier version would not apply at renewal.
+_OPTIONAL = ("bound_cidrs", "internal_meta", "role")
 
 
 def random_text(length: int = 24) -> str:
@@ -31,6 +32,7 @@ class TokenEntry:
     - `parent`: the salted ID of the parent, or "" for an orphan.
     - `expires`: None if the token never expires.
     - `internal_meta`: never shown to clients. For login and wrapping tokens, it holds the issuer's `mount_accessor`.
+    - `role`: the token role that the token was created with, or "".
     """
 
     accessor: str
@@ -50,13 +52,14 @@ class TokenEntry:
     cubbyhole_id: str = field(default_factory=random_text)
     bound_cidrs: list[str] | None = None
     internal_meta: dict[str, str] | None = None
+    role: str = ""
     # Unknown fields written by a later version. They are preserved.
     more: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def to_bytes(self) -> bytes:
         """Serialise the token's entry as JSON for storage."""
         stored = {name: value for name, value in asdict(self).items() if value or name not in _OPTIONAL}
-        number = _BOUND_CIDRS_FORMAT if self.bound_cidrs else _FORMAT
+        number = _ROLE_FORMAT if self.role else _BOUND_CIDRS_FORMAT if self.bound_cidrs else _FORMAT
         return json.dumps({"format": number, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
 
     @classmethod
@@ -70,7 +73,7 @@ class TokenEntry:
             # Format 1 predates the first release. It is the same, but allows no unknown fields.
             number = stored.pop("format", 1)
             more = {name: stored.pop(name) for name in stored.keys() - _FIELDS}
-            if number > _BOUND_CIDRS_FORMAT or (more and number < _FORMAT):
+            if number > _ROLE_FORMAT or (more and number < _FORMAT):
                 raise ValueError("the stored token entry has an unknown format")
             return cls(**stored, more=more)
         except (TypeError, AttributeError, LookupError):

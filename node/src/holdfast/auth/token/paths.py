@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handlers for `auth/token/`, which create, look up, renew and revoke tokens (reference/api.md: Tokens and policies)."""
+"""Handlers for `auth/token/`, which manage tokens and token roles (reference/api.md: Tokens and policies)."""
 
 from __future__ import annotations
 
@@ -7,13 +7,16 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
+from holdfast.auth.records import Record, encode, load
+from holdfast.auth.token import roles
 from holdfast.auth.token.entry import WRAPPING, Client, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
 from holdfast.auth.types import AuthRequest, TokenLifetime
+from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.framework.backend import BackendType
-from holdfast.framework.pagination import PAGE, listing, page_bounds
-from holdfast.framework.routes import LIST, READ, UPDATE, MountRoute, Routes
-from holdfast.framework.view import View
+from holdfast.framework.pagination import PAGE, list_page, listing, page_bounds
+from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
+from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Response, wrapped
@@ -66,14 +69,55 @@ class TokenPaths(BackendType):
         tokens: TokenStore,
         has_policy: Callable[[str], Awaitable[object]],
         renewal: Callable[[TokenEntry], Awaitable[tuple[TtlLimits, TokenLifetime]]],
+        check_format: Callable[[], None],
     ) -> None:
-        """Create the backend. `renewal` returns the current TTL limits and lifetime from the auth method that issued a
-        token.
+        """Create the backend.
+
+        - `view` holds the token roles.
+        - `renewal` returns the current TTL limits and lifetime from the auth method that issued a token.
+        - `check_format` raises ApiError 400 if token roles cannot be used yet, because an upgrade is not finished.
         """
         super().__init__(view, limits)
         self._tokens = tokens
         self._has_policy = has_policy
         self._renewal = renewal
+        self._check_format = check_format
+        self._writers = KeyedLock()  # Serialises the writes to each role.
+
+    # -- roles
+
+    async def _role(self, name: str) -> Record | None:
+        return (await load(self._view, name))[0]
+
+    async def _role_exists(self, request: AuthRequest) -> bool:
+        return await self._role(request.params["role_name"]) is not None
+
+    async def _list_roles(self, request: AuthRequest) -> Response:
+        return await list_page(self._view, "", request.data)
+
+    async def _read_role(self, request: AuthRequest) -> Response | None:
+        role = await self._role(request.params["role_name"])
+        return None if role is None else Response(roles.shown(role))
+
+    async def _write_role(self, request: AuthRequest) -> Response | None:
+        self._check_format()
+        name = request.params["role_name"]
+
+        async def write() -> Response | None:
+            role, version = await load(self._view, name)
+            request.check_exists(role is not None)
+            role = role or roles.new(name)
+            warnings = roles.apply(role, request.data, self.limits)
+            await self._view.transaction({name: version}, {name: encode(role)})
+            return Response(warnings=warnings) if warnings else None
+
+        async with self._writers.turn(name):
+            return await repeated("the role", write)
+
+    async def _delete_role(self, request: AuthRequest) -> None:
+        await self._view.transaction({}, {}, (request.params["role_name"],))
+
+    # -- tokens
 
     async def _create(self, request: AuthRequest) -> Response:
         return await self._make(request, orphan=False)
@@ -81,58 +125,53 @@ class TokenPaths(BackendType):
     async def _create_orphan(self, request: AuthRequest) -> Response:
         return await self._make(request, orphan=True)
 
-    async def _make(self, request: AuthRequest, *, orphan: bool) -> Response:
+    async def _create_with_role(self, request: AuthRequest) -> Response:
+        role = await self._role(request.params["role_name"])
+        if role is None:
+            raise ApiError(400, f"unknown role {request.params['role_name']}")
+        return await self._make(request, orphan=role["orphan"], role=role)
+
+    async def _make(self, request: AuthRequest, *, orphan: bool, role: Record | None = None) -> Response:
         data, caller = request.data, _caller(request)
         if caller.entry.num_uses:  # A child token would let it exceed its use limit.
             raise ApiError(400, "restricted use token cannot generate child tokens")
-        sudo = request.sudo
-        if (kind := fields.string(data, "type", "service")) not in ("", "service"):
-            raise ApiError(400, "batch tokens are not supported" if kind == "batch" else "invalid 'token_type' value")
-        if fields.integer(data, "num_uses") < 0:
-            raise ApiError(400, "number of uses cannot be negative")
-        if data.get("entity_alias"):
-            raise ApiError(400, "'entity_alias' is only allowed in combination with token role")
-        token = fields.string(data, "id")
-        if token and not sudo:
-            raise ApiError(400, "root or sudo privileges required to specify token id")
-        _check_custom_id(token)
-        no_parent = fields.boolean(data, "no_parent")
-        if no_parent and not sudo:
-            raise ApiError(400, "root or sudo privileges required to create orphan token")
-        period = _positive(data, "period")
-        if period and not sudo:
-            raise ApiError(400, "root or sudo privileges required to create periodic token")
-        policies = _policies(data, caller.entry, sudo)
-        now = time.time()
-        warnings: list[str] = []
-        explicit_max = _positive(data, "explicit_max_ttl")
-        ttl = _positive(data, "ttl") or _positive(data, "lease")
-        if period or ttl or "root" not in policies:
-            ttl, warnings = time_to_live(self.limits, wanted=ttl, period=period, explicit_max=explicit_max)
-        ttl = ttl or explicit_max
-        if not ttl and caller.entry.expires is not None:
-            raise ApiError(400, "expiring root tokens cannot create non-expiring root tokens")
-        if token:
-            warnings.append("Supplying a custom ID for the token is less secure than having one generated.")
+        _check_request(request, role)
+        token, period = fields.string(data, "id"), _positive(data, "period")
+        orphan = orphan or (role is None and fields.boolean(data, "no_parent"))
         entry = TokenEntry(
             accessor=random_text(),
-            parent="" if orphan or no_parent else caller.salted,
-            policies=policies,
+            parent="" if orphan else caller.salted,
+            policies=await _policies(data, caller.entry, request.sudo, role),
             path=_MOUNT + request.path,
             display_name=_display_name(fields.string(data, "display_name")),
-            creation_time=now,
-            ttl=ttl,
-            explicit_max_ttl=explicit_max,
+            creation_time=time.time(),
+            explicit_max_ttl=_positive(data, "explicit_max_ttl"),
             period=period,
             num_uses=fields.integer(data, "num_uses"),
-            renewable=fields.boolean(data, "renewable", default=True) and bool(ttl),
+            renewable=fields.boolean(data, "renewable", default=True),
             meta=fields.pairs(data, "meta") or fields.pairs(data, "metadata"),
-            expires=now + ttl if ttl else None,
-            bound_cidrs=None if orphan or no_parent else caller.entry.bound_cidrs,
+            bound_cidrs=None if orphan else caller.entry.bound_cidrs,
         )
+        explicit_max, warnings = entry.explicit_max_ttl, list[str]()
+        if role is not None:
+            roles.restrict(role, entry)
+            period, explicit_max, warnings = roles.lifetime(role, period, explicit_max)
+        ttl = _positive(data, "ttl") or _positive(data, "lease")
+        if period or ttl or not entry.root:
+            ttl, capped = time_to_live(self.limits, wanted=ttl, period=period, explicit_max=explicit_max)
+            warnings += capped
+        entry.ttl = ttl or explicit_max
+        if entry.ttl:
+            entry.expires = entry.creation_time + entry.ttl
+        elif caller.entry.expires is not None:
+            raise ApiError(400, "expiring root tokens cannot create non-expiring root tokens")
+        else:
+            entry.renewable = False
+        if token:
+            warnings.append("Supplying a custom ID for the token is less secure than having one generated.")
         token = token or "s." + random_text()
         await self._tokens.create(token, entry)
-        for name in policies:
+        for name in entry.policies:
             if not await self._has_policy(name):
                 warnings.append(f'Policy "{name}" does not exist')
         return Response(auth=auth_body(token, entry), warnings=warnings or None, display_name=entry.display_name)
@@ -189,7 +228,16 @@ class TokenPaths(BackendType):
             raise ApiError(400, "invalid lease ID")
         if not known.renewable:
             raise ApiError(400, "lease is not renewable")
-        if known.path.startswith(_MOUNT):
+        explicit_max = known.explicit_max_ttl
+        if known.role:
+            role = await self._role(known.role)
+            if role is None:
+                raise ApiError(
+                    400, f'failed to renew entry: original token role "{known.role}" could not be found, not renewing'
+                )
+            period, explicit_max, _ = roles.lifetime(role, known.period, explicit_max)
+            limits, lifetime = self.limits, TokenLifetime(_granted(known), period=period)
+        elif known.path.startswith(_MOUNT):
             limits, lifetime = self.limits, TokenLifetime(_granted(known), period=known.period)
         else:
             limits, lifetime = await self._renewal(known)
@@ -202,7 +250,7 @@ class TokenPaths(BackendType):
                 wanted=increment or lifetime.ttl,
                 period=lifetime.period,
                 max_ttl=lifetime.max_ttl,
-                explicit_max=entry.explicit_max_ttl,
+                explicit_max=explicit_max,
                 age=int(now) - int(entry.creation_time),
             )
             warnings.extend(capped)
@@ -237,6 +285,15 @@ class TokenPaths(BackendType):
     routes = Routes(
         MountRoute("create", {UPDATE: _create}, "Create a child of the calling token.", parameters=_CREATE),
         MountRoute("create-orphan", {UPDATE: _create_orphan}, "Create a token without a parent.", parameters=_CREATE),
+        MountRoute("create/:role_name", {UPDATE: _create_with_role}, "Create a token with a role.", parameters=_CREATE),
+        MountRoute("roles", {LIST: _list_roles}, "List the token roles.", parameters=PAGE),
+        MountRoute(
+            "roles/:role_name",
+            {READ: _read_role, UPDATE: _write_role, DELETE: _delete_role},
+            "Write a token role, read its settings, or remove it.",
+            parameters=roles.PARAMETERS,
+            exists=_role_exists,
+        ),
         MountRoute(
             "lookup-self",
             {READ: _lookup_self, UPDATE: _lookup_self},
@@ -285,6 +342,28 @@ def _caller(request: AuthRequest) -> Client:
     return request.client
 
 
+def _check_request(request: AuthRequest, role: Record | None) -> None:
+    """Raise ApiError 400 if a request for a new token uses an unsupported feature, or one that needs sudo without it."""
+    data, sudo = request.data, request.sudo
+    kind = "service" if role is not None and roles.forces_service(role) else fields.string(data, "type")
+    if kind not in ("", "service"):
+        raise ApiError(400, "batch tokens are not supported" if kind == "batch" else "invalid 'token_type' value")
+    if fields.integer(data, "num_uses") < 0:
+        raise ApiError(400, "number of uses cannot be negative")
+    if data.get("entity_alias"):
+        if role is not None:
+            raise ApiError(400, "'entity_alias' is not supported, because there are no entities; leave it out")
+        raise ApiError(400, "'entity_alias' is only allowed in combination with token role")
+    token = fields.string(data, "id")
+    if token and not sudo:
+        raise ApiError(400, "root or sudo privileges required to specify token id")
+    _check_custom_id(token)
+    if fields.boolean(data, "no_parent") and role is None and not sudo:
+        raise ApiError(400, "root or sudo privileges required to create orphan token")
+    if _positive(data, "period") and not sudo:
+        raise ApiError(400, "root or sudo privileges required to create periodic token")
+
+
 def _check_custom_id(token: str) -> None:
     """Raise ApiError 400 if a custom token ID is invalid. The rules and messages follow OpenBao."""
     for prefix in ("hvs.", "s."):
@@ -298,12 +377,17 @@ def _check_custom_id(token: str) -> None:
         )
 
 
-def _policies(data: dict[str, Any], parent: TokenEntry, sudo: bool) -> list[str]:
-    """Return the policies of a new child token. "default" is added automatically only if the parent has it or has sudo."""
+async def _policies(data: dict[str, Any], parent: TokenEntry, sudo: bool, role: Record | None) -> list[str]:
+    """Return the policies of a new token.
+
+    Unless a role decides them, "default" is added automatically only if the parent has it or has sudo.
+    """
     wanted = data.get("policies")
     policies = _clean([wanted] if isinstance(wanted, str) else fields.strings(data, "policies") or [])
-    without_default = fields.boolean(data, "no_default_policy")
-    if not wanted:
+    without_default = fields.boolean(data, "no_default_policy") or bool(role and role["token_no_default_policy"])
+    if role is not None and roles.lists_policies(role):
+        policies = await roles.policies(role, policies, parent.policies, without_default=without_default)
+    elif not wanted:
         policies = set(parent.policies)
     elif not sudo and not policies <= set(parent.policies):
         raise ApiError(400, "child policies must be subset of parent")
@@ -379,6 +463,8 @@ def _about(token: str, entry: TokenEntry) -> dict[str, Any]:
         data["last_renewal_time"] = int(entry.last_renewal)
     if entry.bound_cidrs:
         data["bound_cidrs"] = entry.bound_cidrs
+    if entry.role:
+        data["role"] = entry.role
     if entry.period:
         data["period"] = int(entry.period)
     return data

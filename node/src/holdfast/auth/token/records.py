@@ -22,6 +22,7 @@ from holdfast.storage.types import Item, Version
 ID_PREFIX = "sys/token/id/"
 ACCESSOR_PREFIX = "sys/token/accessor/"
 PARENT_PREFIX = "sys/token/parent/"
+ROLE_PREFIX = "sys/token/roles/"
 SALT_KEY = "sys/token/salt"
 # Negative values of an entry's `num_uses`. Each means that the token can no longer be used.
 SPENT = -1  # Its last use has been consumed.

@@ -13,7 +13,7 @@ from functools import partial
 
 from holdfast.auth.lockout import LockoutConfig
 from holdfast.auth.token.paths import TokenPaths
-from holdfast.auth.token.records import SALT_KEY
+from holdfast.auth.token.records import ROLE_PREFIX, SALT_KEY
 from holdfast.auth.token.store import TokenStore
 from holdfast.barrier.barrier import Barrier, BarrierSealed
 from holdfast.barrier.key_upgrades import KeysReplaced, follow
@@ -39,8 +39,8 @@ from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.migration import SealMigration
 from holdfast.core.seal.rekey import Rekey
 from holdfast.core.seal.rotation import KeyRotation
+from holdfast.core.upgrade_guard import ROLES_AND_MOVES_FORMAT, require_format
 from holdfast.core.wrapping import Wrapping
-from holdfast.framework.view import View
 from holdfast.logical.ttl import TtlLimits
 from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
@@ -159,8 +159,10 @@ class UnsealedState:
         await self.tokens.revocations.revoke_issued_by(entry.prefix, entry.accessor)
         await self.logins.locked.retire(entry)
 
-    def _token_paths(self, view: View, limits: TtlLimits) -> TokenPaths:
-        return TokenPaths(view, limits, self.tokens, self.policies.get, self.logins.renewal)
+    def _token_paths(self, limits: TtlLimits) -> TokenPaths:
+        check_format = partial(require_format, self._cluster, ROLES_AND_MOVES_FORMAT, "a token role")
+        roles = self.barrier.view(ROLE_PREFIX)
+        return TokenPaths(roles, limits, self.tokens, self.policies.get, self.logins.renewal, check_format)
 
     async def _tend(self) -> None:
         await asyncio.sleep(_RETRY_DELAY_S)  # Let a new leader do its more urgent work first.

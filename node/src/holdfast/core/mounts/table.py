@@ -27,7 +27,6 @@ from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY, SAFEGUARDS_FORMAT
 from holdfast.engines.registry import ENGINES
 from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import NO_PARAMS, MountRoute
-from holdfast.framework.view import View
 from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
 from holdfast.storage.batches import batches
@@ -84,7 +83,7 @@ class MountTable:
         retire: Callable[[MountEntry], Awaitable[None]],
         limits: TtlLimits,
         interrupted: Callable[[], None],
-        tokens: Callable[[View, TtlLimits], BackendType],
+        tokens: Callable[[TtlLimits], BackendType],
     ) -> None:
         """Create an empty table.
 
@@ -148,7 +147,7 @@ class MountTable:
         self._lease(mount)
         view = self._barrier.view(entry.data)
         if entry.prefix == AUTH_PATH + "token/":
-            mount.engine = self._tokens(view, mount.limits)
+            mount.engine = self._tokens(mount.limits)
         elif (kind := (AUTH if entry.table == "auth" else ENGINES).get(entry.type)) is not None:
             mount.engine = kind.open(entry.options or {}, view, mount.limits)
         return mount

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from holdfast.logical import fields
+from holdfast.logical import fields, globs
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
 
@@ -190,7 +190,7 @@ def _value_matches(value: Any, named: Any, wide: bool) -> bool:
     anywhere.
     """
     if isinstance(named, str) and isinstance(value, str) and "*" in named and (wide or named != "*"):
-        return _glob_matches(value, _split_pattern(named, wide))
+        return globs.matches(value, _split_pattern(named, wide))
     return bool(named == value) and isinstance(named, bool) == isinstance(value, bool)
 
 
@@ -200,22 +200,3 @@ def _split_pattern(pattern: str, wide: bool) -> list[str]:
         return pattern.split("*")
     before, after = pattern.startswith("*"), pattern.endswith("*")
     return [""] * before + [pattern[before : len(pattern) - after]] + [""] * after
-
-
-def _glob_matches(value: str, pieces: list[str]) -> bool:
-    """Return whether `value` consists of `pieces` in order, with any characters between them.
-
-    A regular expression would be about a hundred times slower.
-    """
-    first, last = pieces[0], pieces[-1]
-    if len(pieces) == 1:
-        return value == first
-    position, end = len(first), len(value) - len(last)
-    if position > end or not value.startswith(first) or not value.endswith(last):
-        return False
-    for piece in pieces[1:-1]:
-        position = value.find(piece, position, end)
-        if position < 0:
-            return False
-        position += len(piece)
-    return True
