@@ -123,9 +123,9 @@ class Run:
         seen: dict[str, str] = {}
         for entry in self._objects:
             prefix = mounts.containing(table, entry.path)
-            if entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in ("userpass", "approle", "token"):
-                if (first := seen.setdefault(prefix + entry.path.lower(), entry.path)) != entry.path:
-                    raise RaftError(f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them")
+            ignores_case = entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in ("userpass", "approle", "token")
+            if ignores_case and (first := seen.setdefault(prefix + entry.path.lower(), entry.path)) != entry.path:
+                raise RaftError(f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them")
 
     def _check_spelling(self, changes: t.Sequence[Change], table: mounts.Table) -> None:
         """Raise RaftError for a misspelt field. Of the objects in one directory that have the same fields, only one is checked."""
