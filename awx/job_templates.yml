@@ -166,6 +166,24 @@ controller_templates:
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/snapshot.json'') | from_json }}'
+  - name: holdfast - snapshot schedule
+    description: Install the timers of holdfast_snapshot_schedule, and replace their tokens if necessary.
+    playbook: snapshot_schedule.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 1800
+    survey_enabled: false
+    survey_spec: {}
   - name: holdfast - restore
     description: Replace the cluster's data with that of a snapshot.
     playbook: restore.yml

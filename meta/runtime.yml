@@ -22,6 +22,7 @@ action_groups:
     - raft_tls
     - raft_unseal
     - raft_upgrade
+    - snapshot_token
 plugin_routing:
   modules:
     acl_policy:
@@ -59,4 +60,6 @@ plugin_routing:
     raft_unseal:
       action_plugin: holdfast.raft.raft_info
     raft_upgrade:
+      action_plugin: holdfast.raft.raft_info
+    snapshot_token:
       action_plugin: holdfast.raft.raft_info

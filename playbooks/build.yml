@@ -2,7 +2,7 @@
 ---
 # Builds the cluster of the inventory group holdfast, or updates an existing one to match the inventory: new members join, and a rolling
 # restart applies a changed configuration or version. Only shrink.yml removes members; hosts in holdfast_remove are skipped here.
-# It ends by applying holdfast_config, as configure.yml does.
+# It ends by applying holdfast_config and holdfast_snapshot_schedule, as configure.yml and snapshot_schedule.yml do.
 # grow, upgrade and rotate_certificates run the same plays with other checks.
 #
 # The plan selects the hosts of each play, so most plays have none when there is nothing to do.
@@ -145,6 +145,10 @@
     - name: Apply the configuration
       ansible.builtin.import_tasks: tasks/configure.yml
       when: holdfast_plan.configures
+
+    - name: Schedule the snapshots
+      ansible.builtin.import_tasks: tasks/schedule.yml
+      when: holdfast_plan.serves
 
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml

@@ -41,6 +41,11 @@
       run_once: true
       when: holdfast_plan.in_database
 
+    - name: Stop the scheduled snapshots
+      ansible.builtin.import_tasks: tasks/unschedule.yml
+      vars:
+        _hf_remaining_urls: []
+
     - name: Remove the node
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node

@@ -72,3 +72,15 @@
           ansible.builtin.fail:
             msg: "{{ _hf_proven.key_fault }}"
           when: _hf_proven.key_fault | length > 0
+
+# The stored snapshots need the old keys.
+- name: Store a snapshot of the rekeyed cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='scheduled') }}"
+  strategy: linear
+  gather_facts: false
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Run the snapshot job
+      ansible.builtin.import_tasks: tasks/schedule.yml
+      vars:
+        _hf_snapshot_now: true

@@ -114,3 +114,15 @@
 
     - name: Report the result
       ansible.builtin.import_tasks: tasks/restore/report.yml
+
+# The restored data may lack the jobs' tokens, and may need other keys than the newest stored snapshot.
+- name: Store a snapshot of the restored cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='scheduled') }}"
+  strategy: linear
+  gather_facts: false
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Run the snapshot job
+      ansible.builtin.import_tasks: tasks/schedule.yml
+      vars:
+        _hf_snapshot_now: true

@@ -58,6 +58,12 @@
       register: _hf_reached
       ignore_unreachable: true
 
+    - name: Stop the scheduled snapshots
+      ansible.builtin.import_tasks: tasks/unschedule.yml
+      vars:
+        _hf_remaining_urls: "{{ holdfast_plan.api.url }}"
+      when: _hf_reached is not unreachable
+
     - name: Stop and disable the unmanaged service
       ansible.builtin.systemd_service:
         name: "{{ _hf_service }}"

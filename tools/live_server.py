@@ -9,6 +9,7 @@ If no binary is available, it prints only the reason, on standard error.
 
 from __future__ import annotations
 
+import fcntl
 import os
 import pathlib
 import platform
@@ -20,6 +21,7 @@ import zipfile
 
 VERSION = "2.0.1"
 OLDER = "1.21.4"
+SEAWEEDFS = "4.18"
 PLACE = pathlib.Path(__file__).resolve().parents[1] / ".state" / "gates" / "vault"
 NONE = "no BAO_BIN names the program of an OpenBao or a Vault, and there is no micromamba or conda to install one"
 NONE_OLDER = "no BAO_BIN_OLDER names the program of an earlier release than that of BAO_BIN"
@@ -47,12 +49,25 @@ def vault(version: str = VERSION) -> str:
 def installed(version: str) -> str:
     """Install Vault from conda-forge if necessary, and return the binary's path. Raise OSError on failure."""
     place = PLACE if version == VERSION else PLACE.with_name(f"vault-{version}")
-    if not (place / "bin" / "vault").exists():
-        command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), f"vault={version}"]
-        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-        if done.returncode:
-            raise OSError(f"Vault cannot be installed from conda-forge: {done.stdout.strip()[-500:]}")
-    return str(place / "bin" / "vault")
+    return from_conda_forge(f"vault={version}", place, "vault")
+
+
+def from_conda_forge(package: str, place: pathlib.Path, name: str) -> str:
+    """Install a package into `place` unless it is there, and return the path of its program `name`. Raise OSError on failure."""
+    place.parent.mkdir(parents=True, exist_ok=True)
+    with place.with_name(f"{place.name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Tests run in parallel.
+        if not (place / "bin" / name).exists():
+            command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), package]
+            done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+            if done.returncode:
+                raise OSError(f"{package} cannot be installed from conda-forge: {done.stdout.strip()[-500:]}")
+    return str(place / "bin" / name)
+
+
+def seaweedfs() -> str:
+    """Return the path of SeaweedFS, an S3 server, or "" if there is no micromamba or conda to install it."""
+    return from_conda_forge(f"seaweedfs={SEAWEEDFS}", PLACE.with_name("seaweedfs"), "weed") if _conda() else ""
 
 
 def _conda() -> str:

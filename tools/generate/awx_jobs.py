@@ -142,6 +142,7 @@ JOBS = {
         timeout=3600,
     ),
     "snapshot": Job("Save a snapshot.", (SAVED, KEPT)),
+    "snapshot schedule": Job("Install the timers of holdfast_snapshot_schedule, and replace their tokens if necessary."),
     "restore": Job(
         "Replace the cluster's data with that of a snapshot.",
         (

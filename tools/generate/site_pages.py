@@ -56,6 +56,7 @@ NAVIGATION = {
         "docs/add-remove-servers",
         "docs/restart-and-upgrade",
         "docs/backup-and-restore",
+        "docs/scheduled-snapshots",
         "docs/status",
         "docs/quorum-loss",
         "docs/seal",

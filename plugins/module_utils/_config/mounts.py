@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._config import values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields, escaped, suggestion
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Refused
 
 Table = t.Mapping[str, Fields]  # The mounts by the prefix of their paths, such as `apps/` and `auth/userpass/`.
 
@@ -99,7 +99,7 @@ def check(entry: Entry, table: Table) -> None:
         return
     downgrade = ["options.version"] if kv_version(table[prefix_of(entry)]) == 2 else []
     if name := next((name for name in change.fields if name in (*FIXED, *downgrade)), ""):
-        raise RaftError(
+        raise Refused(
             f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be changed. Use another "
             "path, or remove the mount and its data with state: absent first"
         )

@@ -20,7 +20,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
 
 BOOLEANS = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False, "": False}
-DAY_S = 86400
 
 
 def differing(wanted: Fields, actual: Fields) -> list[str]:
@@ -62,8 +61,8 @@ def _number(value: t.Any) -> float | None:
     if re.fullmatch(r"-?\d+", text):
         return int(text)  # A float would round large numbers.
     try:
-        return float(text[:-1]) * DAY_S if text.endswith("d") else seconds(text)
-    except (RaftError, ValueError):
+        return seconds(text)
+    except RaftError:
         return None
 
 

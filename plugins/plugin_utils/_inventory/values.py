@@ -58,6 +58,10 @@ class RunVariables:
         """Return whether the variable is defined, even if it is empty."""
         return self._values.get(name) is not None
 
+    def is_false(self, name: str) -> bool:
+        """Return whether the variable is set to false, as a boolean or as text."""
+        return str(self._values.get(name)).strip().lower() in ("false", "no", "off")
+
     def value(self, name: str) -> t.Any:
         """Return the raw value, or None if it is not set."""
         return self._values.get(name) or None

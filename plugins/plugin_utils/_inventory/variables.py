@@ -226,6 +226,12 @@ SETTINGS = {
         "all",
         least=0,
     ),
+    "holdfast_snapshot_schedule": Setting(
+        "raw",
+        "Scheduled snapshots, such as `{to: ':s3:backups/production', every: 1h, keep: 48, environment: {…}}`. `false` removes the "
+        "timers. If it is not set, they stay as they are.",
+        f"snapshot_schedule, {BUILD}, rotate_certificates, restore, rekey, status, clean",
+    ),
     "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved.", "restore"),
     "holdfast_take_over": Setting(
         "bool",

@@ -12,6 +12,8 @@ import os
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, check_role_only_variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths
@@ -156,6 +158,29 @@ class Plan:
         """Return whether the inventory declares API objects, or paths to prune."""
         return bool(self.variables.value("holdfast_config") or self.variables.value("holdfast_config_prune"))
 
+    @functools.cached_property
+    def has_systemd(self) -> bool:
+        """Return whether the hosts may run systemd. Local test clusters use the collection's own supervisor instead."""
+        return self.variables.text("holdfast_node_service_manager") != "process"
+
+    @functools.cached_property
+    def schedule_state(self) -> str:
+        """Return the state that holdfast_snapshot_schedule asks of the snapshot jobs: `present`, `ended`, or empty if it is not set.
+
+        An inventory that merely lacks the variable must not stop the backups.
+        """
+        if self.variables.is_false("holdfast_snapshot_schedule"):
+            return "ended"
+        return "present" if self.variables.value("holdfast_snapshot_schedule") else ""
+
+    @functools.cached_property
+    def schedule(self) -> Schedule | None:
+        """Return the snapshot schedule, or None if there is none. Raise RaftError if it is invalid."""
+        try:
+            return Schedule.parse(self.variables.value("holdfast_snapshot_schedule")) if self.schedule_state == "present" else None
+        except RaftError as exc:
+            raise RaftError(f"Nothing was changed, because holdfast_snapshot_schedule is invalid: {exc}") from None
+
     def api(self, kept: bool = False) -> Options:
         """Return the value for holdfast_api: the servers' URLs, the CA, and where to read the unseal keys and the token.
 
@@ -189,6 +214,9 @@ class Plan:
             "api": self.api(),
             "leave_sealed": self.leave_sealed,
             "in_database": self.in_database,
+            "has_systemd": self.has_systemd,
+            "scheduled": self.wanted if self.has_systemd and self.schedule_state == "present" else [],
+            "schedule": self.schedule_state if self.has_systemd else "",
         }
 
     def named(self, called: t.Mapping[str, str]) -> PlanResult:

@@ -72,6 +72,9 @@ class PlanResult(t.TypedDict, total=False):
     api: Options
     leave_sealed: bool
     in_database: bool
+    has_systemd: bool
+    scheduled: list[str]  # the wanted hosts, if they should have a snapshot job
+    schedule: str  # the state for snapshot_job, or empty to leave the jobs as they are
     versions: list[ModuleResult]  # the nodes of raft_info before an upgrade
 
     # Builds and restarts. The documentation of cluster_plan describes most of these.
@@ -96,6 +99,7 @@ class PlanResult(t.TypedDict, total=False):
     certificates_due: bool
     seal_key_due: bool
     audited: bool
+    serves: bool  # The cluster is unsealed at the end of the run.
     configures: bool
 
     # status

@@ -304,26 +304,50 @@ def check_config_is_set(plan: Plan) -> str:
     return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
 
 
+def check_schedule(plan: Plan) -> str:
+    """Refuse a holdfast_snapshot_schedule that is invalid, or that cannot work with this storage."""
+    if plan.schedule and plan.in_database:
+        return "holdfast_snapshot_schedule needs Raft storage. Nothing was changed. Back up PostgreSQL itself, or run the playbook snapshot"
+    return ""
+
+
+def check_timer_can_run(plan: Plan) -> str:
+    """Refuse to schedule snapshots on hosts without systemd."""
+    if plan.has_systemd or not plan.schedule:
+        return ""
+    return "holdfast_snapshot_schedule needs systemd, and these servers run without it. Nothing was changed. Use the playbook snapshot"
+
+
+def check_schedule_is_set(plan: Plan) -> str:
+    """Refuse to run the playbook snapshot_schedule without a schedule, which would report success for a misplaced variable."""
+    if plan.schedule_state:
+        return ""
+    return f"holdfast_snapshot_schedule is not set for the group {plan.group}. Set it, or set it to false to remove the timers"
+
+
 def snapshot_given(plan: Plan) -> str:
     """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
     return plan.variables.path("holdfast_snapshot_file")
 
 
 BUILD = (check_managed_servers, check_unique_settings, check_ca_change_covers_all, check_pgp_keys_with_seal, check_seal_key_storage)
+SCHEDULE = (check_schedule, check_timer_can_run)
 RULES: dict[str, tuple[Rule, ...]] = {
-    "build": (*BUILD, check_config),
+    "build": (*BUILD, *SCHEDULE, check_config),
+    "snapshot_schedule": (check_schedule_is_set, *SCHEDULE),
     "configure": (check_config, check_config_is_set),
-    "grow": (*BUILD, check_ca_is_present),
-    "upgrade": BUILD,
+    "grow": (*BUILD, *SCHEDULE, check_ca_is_present),
+    "upgrade": (*BUILD, *SCHEDULE),
     "rotate_certificates": (
         check_managed_servers,
         check_own_certificates,
         check_ca_to_rotate,
         check_unique_settings,
         check_ca_change_covers_all,
+        check_schedule,
     ),
     "rolling_restart": (*BUILD, check_hook_files),
-    "rekey": (check_seal_key_rotation,),
+    "rekey": (check_seal_key_rotation, check_schedule),
     "shrink": (check_managed_servers, check_removed_hosts, check_removed_hosts_cluster),
     "recover_quorum": (
         check_managed_servers,
@@ -336,7 +360,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
         check_ca_is_present,
         check_snapshot_storage,
     ),
-    "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption),
+    "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption, check_schedule),
     "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
     "decommission": (check_managed_servers, check_decommission_confirmation, check_snapshot_directory, check_old_keys_directory),
     **dict.fromkeys(("status", "snapshot", "policies", "unseal", "seal"), ()),

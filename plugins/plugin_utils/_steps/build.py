@@ -44,27 +44,30 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "certificates_due": found["certificates_due"],
         "seal_key_due": seal_key_due,
         "audited": _needs_audit_api(plan, found["initialized"]),
+        "serves": _will_serve(plan, found),
         "configures": _configures(plan, found),
     }
+
+
+def _will_serve(plan: Plan, found: ModuleResult) -> bool:
+    """Return whether the cluster serves requests at the end of the run. Check mode and key holders can leave it sealed."""
+    unseals = not (plan.leave_sealed or plan.check_mode)
+    return unseals or (found["initialized"] and 2 * len(found["unsealing"]) < len(plan.members) - len(found["joining"]))
 
 
 def _configures(plan: Plan, found: ModuleResult) -> bool:
     """Return whether the run applies holdfast_config. Raise RaftError if it has no token for that.
 
-    A cluster that this run leaves sealed, or that check mode does not create, is configured by the next run. The playbooks that share the
-    plays of build never configure, so their tokens need no permission for it.
+    The playbooks that share the plays of build never configure, so their tokens need no permission for it.
     """
     if plan.playbook != "build" or plan.variables.text("_hf_part_of") or not plan.has_config:
         return False
-    if not found["initialized"]:
-        return not (plan.leave_sealed or plan.check_mode)
-    if not found["token"]:
+    if found["initialized"] and not found["token"]:
         raise RaftError(
             "holdfast_config needs a token that may read the membership and write the declared paths, and this controller has none. "
             "Nothing was changed; set holdfast_token_file"
         )
-    stays_sealed = found["unsealing"] if plan.leave_sealed or plan.check_mode else ()
-    return 2 * len(stays_sealed) < len(plan.members) - len(found["joining"])
+    return _will_serve(plan, found)
 
 
 def _needs_audit_api(plan: Plan, initialized: bool) -> bool:

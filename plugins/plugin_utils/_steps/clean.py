@@ -110,9 +110,13 @@ def last_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) 
 
 
 def _keys_of_snapshots(plan: Plan) -> list[Options]:
-    """Return source and destination of each key file that snapshots on this controller need, and that is not saved yet."""
+    """Return source and destination of each key file that the remaining snapshots need, and that is not saved yet.
+
+    These are the snapshots on this controller, and those that a scheduled job has stored elsewhere.
+    """
     paths = plan.paths
-    if not any(glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
+    scheduled = plan.schedule_state or any((plan.hostvars[host].get("_hf_unscheduled") or {}).get("changed") for host in plan.play_hosts)
+    if not scheduled and not any(glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
         return []
     return paths.unsaved("clean", [paths.keys.shares_file, paths.seal_key, paths.previous_seal_key])
 

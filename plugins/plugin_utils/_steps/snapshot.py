@@ -10,6 +10,7 @@ import os
 import re
 import time
 
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import ID_LENGTH, TIME_FORMAT
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, Retention
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
@@ -23,9 +24,9 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
         # A database can be dumped while its servers are down. For Raft storage, the snapshot task reports the error.
         nodes = run_module("raft_info", probe=False, tolerate=True, timeout=5).get("nodes", ())
         identity = next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
-    stem = "-".join(filter(None, (f"{plan.paths.snapshots}/{plan.name}", identity[:8])))
+    stem = "-".join(filter(None, (f"{plan.paths.snapshots}/{plan.name}", identity[:ID_LENGTH])))
     ending = "dump" if plan.in_database else "snap"
-    path = given or f"{stem}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}.{ending}"
+    path = given or f"{stem}-{time.strftime(TIME_FORMAT, time.gmtime())}.{ending}"
     return {
         "snapshot_file": path,
         "directories": [os.path.dirname(path)],

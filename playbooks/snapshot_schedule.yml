@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Installs the timer of holdfast_snapshot_schedule on every host, or removes it if that variable is false. It replaces a job's token that no
+# longer works. build does the same at its end.
+- name: Schedule snapshots
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Read the inventory
+      holdfast.raft.cluster_plan:
+        playbook: snapshot_schedule
+      register: holdfast_plan
+      run_once: true
+
+    - name: Install or remove the job
+      ansible.builtin.import_tasks: tasks/schedule.yml
+      when: inventory_hostname in holdfast_plan.wanted
+
+    - name: Show the schedule
+      ansible.builtin.debug:
+        msg: >-
+          {{ 'no snapshots are scheduled; the stored ones stay' if holdfast_plan.schedule == 'ended' else
+             'snapshots go to ' ~ holdfast_snapshot_schedule.to ~ ' every ' ~ holdfast_snapshot_schedule.every | default('1h') }}
+      run_once: true
+      when: not ansible_check_mode

@@ -1,0 +1,84 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Action plugin of snapshot_job: packs the job's program, and provides rclone and a token when the host lacks them."""
+
+from __future__ import annotations
+
+import base64
+import json
+import pathlib
+import re
+import typing as t
+
+from ansible.plugins.action import ActionBase
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.modules.snapshot_job import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, run_module, use_controller, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import install_package, pack
+
+POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
+CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """Runs the module on the host, again after each thing that it says it needs."""
+
+    _connection: t.Any
+
+    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
+        result: Values = super().run(tmp, task_vars)
+        try:
+            return {**result, **self._run(task_vars or {})}
+        except RaftError as exc:
+            return {**result, "failed": True, "msg": str(exc)}
+
+    def _run(self, task_vars: Values) -> Values:
+        _result, options = self.validate_argument_spec(argument_spec=SPEC, required_if=[("state", "present", ("url", "schedule"))])
+        if options["state"] != "present":
+            return self._call({**options, "schedule": None}, {}, task_vars)
+        api = self._templar.template(task_vars.get("holdfast_api")) or {}
+        given = {
+            "environment": Schedule.parse(options["schedule"]).environment,
+            "program": base64.b64encode(pack("_backup.job")).decode(),
+            "ca": _certificates(api.get("ca_cert")),
+            "tls_server_name": api.get("tls_server_name") or "",
+            "token": "",
+        }
+        options["schedule"] = {**options["schedule"], "environment": None}
+        done = self._call(options, given, task_vars)
+        if done.get("needs") == "rclone":
+            install_package(self, task_vars, "rclone")
+            done = self._call(options, given, task_vars)
+        if done.get("needs") == "token":
+            done = self._call(options, {**given, "token": self._new_token(api, task_vars)}, task_vars)
+        if done.get("needs"):
+            raise RaftError(f"{done['needs']} was installed, but is not on the PATH of this host")
+        return done
+
+    def _call(self, options: Values, given: Values, task_vars: Values) -> Values:
+        arguments = {name: value for name, value in options.items() if value is not None}
+        return dict(self._execute_module("holdfast.raft.snapshot_job", {**arguments, "_given": json.dumps(given)}, task_vars=task_vars))
+
+    def _new_token(self, api: Values, task_vars: Values) -> str:
+        """Create the job's token from the controller, so that the operator's token never reaches the host."""
+        host_connection = self._connection
+        options = {"host": task_vars["inventory_hostname"], "policy": POLICY.read_text(encoding="utf-8")}
+        try:
+            values = use_controller(self, task_vars)
+            return str(run_module(self, values, "snapshot_token", **with_api_defaults("snapshot_token", options, api))["client_token"])
+        finally:
+            self._remove_tmp_path(self._connection._shell.tmpdir)
+            self._connection = host_connection
+
+
+def _certificates(path: str | None) -> str:
+    """Return the certificates in a PEM file on the controller, without anything else that the file holds."""
+    try:
+        text = pathlib.Path(path).expanduser().read_text(encoding="utf-8", errors="replace") if path else ""
+    except OSError as exc:
+        raise RaftError(f"the cluster's CA {path} cannot be read: {exc.strerror}") from exc
+    return "".join(f"{certificate}\n" for certificate in CERTIFICATE.findall(text))

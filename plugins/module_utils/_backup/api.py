@@ -1,0 +1,96 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A small API client for programs on the hosts, which have only the standard library."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import http.client
+import json
+import ssl
+import typing as t
+from urllib.parse import urlsplit
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, Sealed, Unreachable
+
+CHUNK = 1 << 18
+REDIRECT = 307
+CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
+Body = t.Mapping[str, t.Any]
+
+
+@dataclasses.dataclass(frozen=True)
+class Api:
+    """A client for one server. Every request raises Unreachable if there is no response, and ApiError for an error status.
+
+    `ca` holds the trusted certificates as PEM. Without it, the system's are used.
+    """
+
+    url: str
+    token: str = dataclasses.field(default="", repr=False)
+    ca: str = ""
+    tls_server_name: str = ""
+    timeout: float = 60.0
+
+    def request(self, method: str, path: str, body: Body | None = None) -> Body:
+        """Send a request and return the response's JSON body. A standby's redirect to the leader is followed once."""
+        with self._response(method, path, body, follows=True) as response:
+            return _decoded(response.read())
+
+    def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> None:
+        """Pass the body of `GET path` to `write` piece by piece. The caller must check that it is complete."""
+        for piece in self._pieces(path):
+            write(piece)
+
+    def _pieces(self, path: str) -> t.Iterator[bytes]:
+        with self._response("GET", path, None, follows=False) as response:
+            while piece := response.read(CHUNK):
+                yield piece
+
+    @contextlib.contextmanager
+    def _response(self, method: str, path: str, body: Body | None, follows: bool) -> t.Iterator[http.client.HTTPResponse]:
+        where = f"{self.url}/v1/{path}"
+        headers = {"X-Vault-Request": "true", **({"X-Vault-Token": self.token} if self.token else {})}
+        try:
+            with contextlib.closing(self._connect()) as connection:
+                connection.request(method, f"/v1/{path}", None if body is None else json.dumps(body), headers)
+                response = connection.getresponse()
+                leader = urlsplit(response.getheader("Location", ""))
+                if response.status == REDIRECT and follows and leader.scheme == urlsplit(self.url).scheme:
+                    other = dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")
+                    with other._response(method, path, body, follows=False) as redirected:
+                        yield redirected
+                elif response.status in (200, 204):
+                    yield response
+                else:
+                    errors = [" ".join(str(error).split()) for error in _decoded(response.read()).get("errors") or ()]
+                    text = f"{where} answered {response.status}: {'; '.join(errors) or 'no reason given'}"
+                    raise CLASSES.get(response.status, ApiError)(text, response.status, where, errors)
+        except (OSError, http.client.HTTPException) as exc:
+            raise Unreachable(f"the request to {where} failed: {getattr(exc, 'strerror', None) or exc}") from exc
+
+    def _connect(self) -> http.client.HTTPConnection:
+        parts = urlsplit(self.url)
+        secure, host = parts.scheme == "https", parts.hostname or ""
+        connection = http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=self.timeout)
+        connection.connect()
+        if secure:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
+            if self.ca:
+                context.load_verify_locations(cadata=self.ca)
+            else:
+                context.load_default_certs()
+            connection.sock = context.wrap_socket(connection.sock, server_hostname=self.tls_server_name or host)
+        return connection
+
+
+def _decoded(content: bytes) -> Body:
+    try:
+        body = json.loads(content)
+    except ValueError:
+        return {}
+    return body if isinstance(body, dict) else {}

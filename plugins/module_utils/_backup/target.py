@@ -1,0 +1,155 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Access to the place where snapshots are stored, through rclone.
+
+rclone reports success for some objects that do not exist, so every transfer is judged by its hash.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import json
+import os
+import re
+import subprocess
+import tempfile
+import threading
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
+
+CHUNK = 1 << 18
+DIRECTORY_NOT_FOUND = 3  # An exit status of rclone.
+REQUEST_TIMEOUT_S = 120.0
+TRANSFER_TIMEOUT_S = 6 * 3600.0
+SECRET_NAME = re.compile(r"KEY|SECRET|PASS|TOKEN|CREDENTIAL|SAS|URL|HEADER|PROXY|CONNECTION", re.IGNORECASE)
+# By default rclone retries a dead endpoint for minutes, and tries to create the bucket, which a key for one bucket may not do.
+DEFAULTS = {
+    "RCLONE_CONFIG": os.devnull,
+    "RCLONE_CONTIMEOUT": "10s",
+    "RCLONE_TIMEOUT": "60s",
+    "RCLONE_RETRIES": "1",
+    "RCLONE_LOW_LEVEL_RETRIES": "3",
+    "RCLONE_S3_NO_CHECK_BUCKET": "true",
+}
+
+
+class RcloneError(RaftError):
+    """rclone failed. `status` is its exit status."""
+
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class Target:
+    """A directory or remote that holds snapshots. Every method raises RaftError if rclone fails."""
+
+    def __init__(self, schedule: Schedule) -> None:
+        self.place = schedule.to
+        self._given = schedule.environment
+
+    def files(self) -> dict[str, int]:
+        """Return the size of each file by its name. A directory that does not exist yet is empty."""
+        output: list[bytes] = []
+        try:
+            self._run("list", ["lsjson", "--files-only", "--no-modtime", "--no-mimetype"], self.place, write=output.append)
+        except RcloneError as exc:
+            if exc.status == DIRECTORY_NOT_FOUND:
+                return {}
+            raise
+        try:
+            return {item["Name"]: item["Size"] for item in json.loads(b"".join(output))}
+        except (ValueError, KeyError, TypeError):
+            raise RaftError(f"rclone's list of {self.place} cannot be read; check the RCLONE_ variables in environment") from None
+
+    def upload(self, path: str, name: str, sha256: str) -> None:
+        """Store the local file `path`, read it back, and raise ArchiveError unless it has the hash `sha256`."""
+        self._run("write to", ["copyto", "--no-check-dest"], path, self._path(name), timeout=TRANSFER_TIMEOUT_S)
+        if self._read(name) != sha256:
+            raise ArchiveError(f"{self._path(name)} differs from what was uploaded, when it is read back")
+
+    def mark_complete(self, name: str, sha256: str) -> None:
+        """Store a snapshot's checksum, in the format of sha256sum."""
+        line = f"{sha256}  {name}\n".encode()
+        with tempfile.NamedTemporaryFile() as stream:
+            stream.write(line)
+            stream.flush()
+            self.upload(stream.name, name + CHECKSUM, hashlib.sha256(line).hexdigest())
+
+    def download(self, name: str, write: t.Callable[[bytes], t.Any]) -> str:
+        """Pass a snapshot to `write` piece by piece, and return its hash. Raise ArchiveError if its stored checksum differs."""
+        line: list[bytes] = []
+        self._run("read from", ["cat", "--head", "1024"], self._path(name + CHECKSUM), write=line.append)
+        expected = b"".join(line).decode("ascii", "replace")[:64]
+        if not expected:
+            raise ArchiveError(f"{self._path(name)} has no checksum file, so it is missing or its upload was never finished")
+        if self._read(name, write) != expected:
+            raise ArchiveError(f"{self._path(name)} is damaged: it does not match its checksum in {name}{CHECKSUM}")
+        return expected
+
+    def delete(self, name: str) -> None:
+        self._run("delete from", ["deletefile"], self._path(name))
+
+    def _path(self, name: str) -> str:
+        return f"{self.place}{'' if self.place.endswith((':', '/')) else '/'}{name}"
+
+    def _read(self, name: str, write: t.Callable[[bytes], t.Any] | None = None) -> str:
+        """Read a file, passing it to `write` if that is given, and return its hash."""
+        digest = hashlib.sha256()
+
+        def take(piece: bytes) -> None:
+            digest.update(piece)
+            if write:
+                write(piece)
+
+        self._run("read from", ["cat"], self._path(name), write=take, timeout=TRANSFER_TIMEOUT_S)
+        return digest.hexdigest()
+
+    def _run(
+        self,
+        verb: str,
+        command: t.Sequence[str],
+        *paths: str,
+        write: t.Callable[[bytes], t.Any] = len,
+        timeout: float = REQUEST_TIMEOUT_S,
+    ) -> None:
+        """Run rclone and pass its output to `write`. The credentials are in its environment, which other accounts cannot read."""
+        inherited = {name: os.environ[name] for name in ("PATH", "HOME", "TMPDIR") if name in os.environ}
+        with contextlib.ExitStack() as stack:
+            errors = stack.enter_context(tempfile.TemporaryFile())
+            try:
+                process = subprocess.Popen(  # pylint: disable=consider-using-with
+                    ["rclone", *command, "--", *paths],
+                    env={**inherited, **DEFAULTS, **self._given},
+                    stdin=subprocess.DEVNULL,
+                    stdout=subprocess.PIPE,
+                    stderr=errors,
+                )
+            except FileNotFoundError:
+                raise RaftError("rclone is not installed; install the package rclone") from None
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            limit = threading.Timer(timeout, process.kill)
+            stack.callback(limit.cancel)
+            limit.start()
+            while piece := t.cast(t.BinaryIO, process.stdout).read(CHUNK):
+                write(piece)
+            if status := process.wait():
+                errors.seek(0)
+                reason = f"it was killed, or took more than {timeout:g} s" if status < 0 else self._reason(errors.read())
+                raise RcloneError(f"rclone cannot {verb} {self.place}: {reason}", status)
+
+    def _reason(self, log: bytes) -> str:
+        """Return the last message in rclone's log on one line, without its timestamp and without secrets."""
+        text = log.decode("utf-8", "replace")
+        for name, value in self._given.items():
+            if value and SECRET_NAME.search(name):
+                text = text.replace(value, "(hidden)")
+        last = re.split(r"(?m)^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d ", text)[-1]
+        return " ".join(last.split())[:400] or "it gave no reason"

@@ -1,0 +1,193 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: snapshot_job
+short_description: Install the systemd timer that stores snapshots of holdfast, OpenBao or Vault
+version_added: 0.3.0
+description:
+  - Installs a timer on the host of a server. While that server is the leader, the timer's job stores snapshots in a directory or at any
+    rclone remote, reads them back, and deletes the older ones.
+  - Installs rclone from the host's distribution if it is missing.
+  - Runs the job once, and fails if the job fails.
+  - The job has a token of its own. If it has none that works, the module creates one from the controller, with the connection and token
+    in the variable C(holdfast_api). That token must be allowed to create the mount C(holdfast/), the policy C(holdfast-snapshot) and an
+    orphan token.
+  - Needs root and systemd on the host.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.full
+options:
+  cluster_name:
+    description: The name of the cluster. It is part of the names of the snapshots and of the systemd units.
+    type: str
+    required: true
+  instance:
+    description: The name of the server's instance, if the host runs several.
+    type: str
+    default: default
+  url:
+    description: The API address of the server on this host. Required with O(state=present).
+    type: str
+  schedule:
+    description: The schedule. Required with O(state=present).
+    type: dict
+    suboptions:
+      to:
+        description: An absolute path, or an rclone remote such as V(:s3:backups/production).
+        type: str
+        required: true
+      every:
+        description: The interval between two snapshots, such as V(30m) or V(1d).
+        type: str
+        default: 1h
+      keep:
+        description: The number of snapshots to keep. With V(0), none is deleted.
+        type: int
+        default: 0
+      environment:
+        description: Environment variables for rclone, including its credentials. Their values are never shown.
+        type: dict
+      metrics_dir:
+        description: The textfile directory of Prometheus's node exporter. The default is Debian's, if it exists.
+        type: str
+  snapshot_now:
+    description: Store a snapshot even if none is due. That always happens when the target or its credentials have changed.
+    type: bool
+    default: false
+  state:
+    description:
+      - V(present) installs the job.
+      - V(absent) removes it from this host and revokes its token. Stored snapshots stay.
+      - V(ended) also deletes the cluster's record of its snapshots, so that the playbook C(status) no longer expects any.
+    type: str
+    choices: [present, absent, ended]
+    default: present
+  cluster_urls:
+    description: With O(state=absent) and O(state=ended), the API addresses at which to revoke the job's token.
+    type: list
+    elements: str
+    default: []
+  _given:
+    description: Internal. The action plugin passes the job's program and its secrets here.
+    type: str
+seealso:
+  - module: holdfast.raft.raft_snapshot
+"""
+
+EXAMPLES = r"""
+- name: Store a snapshot in S3 every hour
+  holdfast.raft.snapshot_job:
+    cluster_name: production
+    url: "https://{{ ansible_host }}:8200"
+    schedule:
+      to: ":s3:backups/production"
+      every: 1h
+      keep: 48
+      environment: {RCLONE_S3_PROVIDER: AWS, RCLONE_S3_ENV_AUTH: "true"}
+  become: true
+  vars:
+    holdfast_api: {url: ["https://10.0.0.1:8200"], ca_cert: /srv/production/ca.pem, token_file: /srv/production/init.json}
+"""
+
+RETURN = r"""
+unit:
+  description: The name of the systemd timer and service, without its ending.
+  returned: success
+  type: str
+  sample: holdfast-snapshot-production
+done:
+  description: The changes that were made.
+  returned: success
+  type: list
+  elements: str
+  sample: [timer holdfast-snapshot-production.timer]
+"""
+
+import base64
+import json
+import os
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, timer
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Sealed, Unreachable
+
+SPEC: dict[str, dict[str, t.Any]] = {
+    "cluster_name": {"type": "str", "required": True},
+    "instance": {"type": "str", "default": "default"},
+    "url": {"type": "str"},
+    "schedule": {
+        "type": "dict",
+        "options": {
+            "to": {"type": "str", "required": True},
+            "every": {"type": "str", "default": "1h"},
+            "keep": {"type": "int", "default": 0},
+            "environment": {"type": "dict"},
+            "metrics_dir": {"type": "str"},
+        },
+    },
+    "snapshot_now": {"type": "bool", "default": False},
+    "state": {"type": "str", "choices": ["present", "absent", "ended"], "default": "present"},
+    "cluster_urls": {"type": "list", "elements": "str", "default": []},
+}
+
+
+def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any]:
+    """Install and run the job. If the action plugin must first provide something, return its name as `needs`."""
+    params, given = module.params, json.loads(module.params["_given"])
+    if not os.path.isdir("/run/systemd/system"):
+        raise RaftError("scheduled snapshots need systemd, which does not run on this host")
+    if not module.get_bin_path("rclone") and not module.check_mode:
+        return {"needs": "rclone"}
+    schedule = Schedule.parse({**params["schedule"], "environment": given["environment"]})
+    url = params["url"].rstrip("/")
+    settings = job.Settings(params["cluster_name"], url, given["ca"], given["tls_server_name"], installation.state, schedule)
+    token, serves = given["token"] or installation.token, True
+    try:
+        needs_token = not given["token"] and not timer.token_works(settings.api(token))
+    except (Sealed, Unreachable) as exc:
+        if not (module.check_mode or isinstance(exc, Sealed)):
+            raise
+        needs_token, serves = not token, False
+    if needs_token and not module.check_mode:
+        return {"needs": "token"}
+    moved = installation.install(settings, base64.b64decode(given["program"]), "new" if needs_token else token)
+    if (moved or params["snapshot_now"]) and serves:
+        installation.changes.done.append("snapshot")
+    if not module.check_mode:
+        installation.run(snapshot=moved or params["snapshot_now"])
+    return {}
+
+
+def main() -> None:
+    # The action plugin passes secrets as one JSON text. As separate values, Ansible would mask each of them everywhere, even `true`.
+    module = AnsibleModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
+    params, result = module.params, {}
+    if not params["_given"]:
+        module.fail_json(msg="snapshot_job needs its action plugin: call it as holdfast.raft.snapshot_job")
+    installation = timer.Timer(module, params["cluster_name"], params["instance"])
+    try:
+        if params["state"] == "present":
+            result = present(module, installation)
+        else:
+            for warning in installation.remove(params["cluster_urls"], ends_schedule=params["state"] == "ended"):
+                module.warn(warning)
+    except RaftError as exc:
+        module.fail_json(msg=str(exc), changed=bool(installation.changes.done))
+    except OSError as exc:
+        module.fail_json(msg=f"{exc.filename}: {exc.strerror}; this task needs root", changed=bool(installation.changes.done))
+    changes = installation.changes
+    module.exit_json(changed=bool(changes.done), done=changes.done, diff=changes.diff, unit=installation.unit, **result)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,122 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: snapshot_token
+short_description: Create a token that may only save snapshots
+version_added: 0.3.0
+description:
+  - Writes the policy C(holdfast-snapshot), enables the KV mount C(holdfast/) for the record of the scheduled snapshots, and creates a
+    periodic orphan token with only that policy.
+  - M(holdfast.raft.snapshot_job) calls this module. Every call creates a new token and returns it, so use C(no_log).
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+options:
+  host:
+    description: The host that will use the token. It becomes part of the token's display name.
+    type: str
+    required: true
+  policy:
+    description: The rules of the policy C(holdfast-snapshot).
+    type: str
+    required: true
+seealso:
+  - module: holdfast.raft.snapshot_job
+"""
+
+EXAMPLES = r"""
+- name: Create a token for a backup program
+  holdfast.raft.snapshot_token:
+    url: https://10.0.0.1:8200
+    token_file: ~/.holdfast/init.json
+    host: backup1
+    policy: "{{ lookup('ansible.builtin.file', 'snapshot.hcl') }}"
+  register: created
+  no_log: true
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+client_token:
+  description: The new token. It is empty in check mode.
+  returned: success
+  type: str
+  sample: s.0123456789abcdefghijklmn
+"""
+
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Entry
+from ansible_collections.holdfast.raft.plugins.module_utils._config.run import Run
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Refused
+
+POLICY = "holdfast-snapshot"
+PERIOD = "768h"
+
+
+def prepare(leader: Client, policy: str, check_mode: bool) -> list[dict[str, str]]:
+    """Put the mount and the policy in place, and return the diff."""
+    mount = Entry(f"sys/mounts/{record.MOUNT}", {"type": "kv-v1"})
+    job = Run(leader, Waiter(0), [mount, Entry(f"{POLICIES}/{POLICY}", {"policy": policy})])
+    try:
+        changes = job.plan()
+    except Refused as exc:
+        raise RaftError(
+            f"scheduled snapshots need the path {record.MOUNT}/ for a KV version 1 mount. Move the mount that is there"
+        ) from exc
+    if not check_mode:
+        job.apply(changes)
+    return [change.diff() for change in changes]
+
+
+def run(module: AnsibleModule) -> dict[str, t.Any]:
+    leader, params = _module.cluster_of(module).leader(), module.params
+    wanted = {"policies": [POLICY], "no_default_policy": True, "period": PERIOD, "display_name": f"snapshot-{params['host']}"}
+    try:
+        try:
+            diff = prepare(leader, params["policy"], module.check_mode)
+        except ApiError as exc:
+            if not exc.says("already in use"):
+                raise
+            diff = prepare(leader, params["policy"], module.check_mode)  # Another host's task has enabled the mount meanwhile.
+        token = "" if module.check_mode else leader.put("auth/token/create-orphan", wanted).body["auth"]["client_token"]
+    except Forbidden as exc:
+        raise RaftError(
+            f"the snapshot job of {params['host']} needs a new token, and the token of this run may not create it ({exc}). Run the "
+            "playbook holdfast.raft.snapshot_schedule with an administrator's token"
+        ) from exc
+    return {"changed": True, "client_token": token, "diff": diff}
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            "host": {"type": "str", "required": True},
+            "policy": {"type": "str", "required": True},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,63 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Helpers for action plugins that bring programs to a host: our own as Python zip applications, and others as packages."""
+
+from __future__ import annotations
+
+import io
+import pathlib
+import re
+import typing as t
+import zipfile
+
+from ansible.plugins.action import ActionBase
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+
+PACKAGE = "ansible_collections.holdfast.raft.plugins.module_utils"
+SOURCES = pathlib.Path(__file__).resolve().parents[1] / "module_utils"
+IMPORT = re.compile(rf"(?m)^from {re.escape(PACKAGE)}([\w.]*) import (\([^)]*\)|.*)")
+
+
+def pack(module: str) -> bytes:
+    """Return a zip application that calls `main` of a module in module_utils, such as `_backup.job`.
+
+    It includes the modules that this one imports from there. The same sources always give the same bytes.
+    """
+    files = {"__main__.py": f"import sys\n\nfrom {PACKAGE}.{module} import main\n\nsys.exit(main())\n"}
+    pending = [module]
+    while pending:
+        path = pending.pop().strip(".").replace(".", "/") + ".py"
+        name = f"{PACKAGE.replace('.', '/')}/{path}"
+        if name not in files and (SOURCES / path).is_file():
+            files[name] = (SOURCES / path).read_text(encoding="utf-8")
+            files.update({f"{parent}/__init__.py": "" for parent in pathlib.PurePosixPath(name).parents if parent.name})
+            for package, names in IMPORT.findall(files[name]):
+                pending += [package, *(f"{package}.{word}" for word in re.findall(r"\w+", names))]
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as archive:
+        for name, text in sorted(files.items()):
+            archive.writestr(zipfile.ZipInfo(name), text)
+    return packed.getvalue()
+
+
+def install_package(action: ActionBase, task_vars: t.Mapping[str, t.Any], name: str) -> None:
+    """Install a package on the action's host with the host's package manager. Raise RaftError if that fails."""
+    task = action._task.copy()
+    task.args = {"name": name, "state": "present", "update_cache": True}
+    package = action._shared_loader_obj.action_loader.get(
+        "ansible.builtin.package",
+        task=task,
+        connection=action._connection,
+        play_context=action._play_context,
+        loader=action._loader,
+        templar=action._templar,
+        shared_loader_obj=action._shared_loader_obj,
+    )
+    result = package.run(task_vars=dict(task_vars))
+    if result.get("failed"):
+        raise RaftError(
+            f"the package {name} is needed on this host and cannot be installed: {result.get('msg')}. Install it, and run again"
+        )

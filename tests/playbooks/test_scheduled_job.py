@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The scheduled snapshot job with real servers, the real rclone and a real S3 server. The scenario `backups` covers its timer."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import pathlib
+import shlex
+import shutil
+import subprocess
+import time
+import typing as t
+
+import live_server
+import pytest
+import s3_server
+from local_cluster import free_base
+from scheduled import ScheduledJob, needs_rclone
+from single_server import HOLDFAST, Api, SingleServer
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+
+pytestmark = [pytest.mark.slow, needs_rclone]
+LIVE = os.environ.get("BAO_BIN", "")
+PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *([pytest.param(LIVE, marks=pytest.mark.live, id="live")] if LIVE else [])]
+any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])  # The product makes no difference.
+
+
+@pytest.fixture(scope="module", params=PRODUCTS)
+def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[SingleServer]:
+    with SingleServer(request.param, tmp_path_factory.mktemp("server")) as found:
+        yield found
+
+
+@pytest.fixture(scope="module")
+def endpoint(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[str]:
+    if not (weed := live_server.seaweedfs()):
+        pytest.skip("there is no micromamba or conda to install an S3 server")
+    with s3_server.running(weed, tmp_path_factory.mktemp("s3"), free_base()) as found:
+        yield found
+
+
+@pytest.fixture
+def store(tmp_path: pathlib.Path) -> pathlib.Path:
+    (tmp_path / "store").mkdir()
+    return tmp_path / "store"
+
+
+@pytest.fixture
+def job(server: SingleServer, tmp_path: pathlib.Path, store: pathlib.Path) -> ScheduledJob:
+    found = ScheduledJob(server, tmp_path / "job", {"to": str(store), "keep": 1})
+    server.request("DELETE", "holdfast/snapshot")
+    return found
+
+
+def contents(store: pathlib.Path) -> dict[str, bytes]:
+    return {path.name: path.read_bytes() for path in store.iterdir()}
+
+
+def wrap_rclone(job: ScheduledJob, script: str) -> None:
+    """Put a shell script in front of rclone. In it, `real` runs rclone, and `last` is the last argument."""
+    wrapper = job.home / "bin" / "rclone"
+    wrapper.parent.mkdir(exist_ok=True)
+    wrapper.write_text(f'#!/bin/sh\nreal() {{ {shlex.quote(str(shutil.which("rclone")))} "$@"; }}\nfor last; do :; done\n{script}\n')
+    wrapper.chmod(0o755)
+    job.path = f"{wrapper.parent}:{os.environ['PATH']}"
+
+
+def test_one_snapshot_per_interval_and_only_our_own_are_deleted(job: ScheduledJob, store: pathlib.Path) -> None:
+    identity, now = job.server.request("GET", "sys/seal-status").json()["cluster_id"], time.time()
+    others = [
+        SnapshotName.new("holdfast", "0" * 8, now - 9),
+        SnapshotName.new("other", identity, now),
+        SnapshotName.new("holdfast", identity, now + 9999),
+    ]
+    foreign = {name.file + ending: b"x" for name in others for ending in ("", ".sha256")}
+    foreign |= {SnapshotName.new("holdfast", identity, now - 9999).file: b"saved by hand", "notes.txt": b"x"}
+    for name, content in foreign.items():
+        (store / name).write_bytes(content)
+
+    assert "stored holdfast-" in job.run()
+    first = job.record
+    assert (first.every, first.begun, first.error) == (3600, first.stored, "")
+    subprocess.run(["sha256sum", "--check", f"{first.file}.sha256"], cwd=store, check=True, capture_output=True)
+    assert f'_stored_timestamp_seconds{{cluster="holdfast"}} {first.stored}\n' in (job.home / "state" / "metrics.prom").read_text()
+
+    job.server.request("DELETE", "holdfast/snapshot")  # A restore brings back an older record.
+    assert job.run() == ""
+    assert job.record.file == first.file
+    job.run(snapshot=True)
+    assert set(contents(store)) == {*foreign, job.record.file, f"{job.record.file}.sha256"}
+    assert job.record.file != first.file
+    assert os.listdir(job.home / "state") == ["metrics.prom"]
+
+
+@any_product
+@pytest.mark.parametrize(
+    ("script", "message"),
+    [
+        ('real "$@"; [ "$1" = copyto ] && truncate -s 100 "$last"; true', "differs from what was uploaded"),
+        ('[ "$1" = copyto ] && exit 0; real "$@" || true', "differs from what was uploaded"),
+        ('[ "$1" = copyto ] && { echo half > "$last"; echo no space left >&2; exit 1; }; real "$@"', "no space left"),
+        ('[ "$1" = copyto ] && { echo half > "$last"; kill $PPID; exec sleep 60; }; real "$@"', "stopped before it had finished"),
+    ],
+    ids=["cut", "lost", "full", "stopped"],
+)
+def test_a_failed_upload_deletes_nothing_and_is_repeated(job: ScheduledJob, store: pathlib.Path, script: str, message: str) -> None:
+    job.run()
+    before, good = contents(store), job.record
+    wrap_rclone(job, script)
+    assert message in job.run(snapshot=True, fails=True)
+    assert before.items() <= contents(store).items()
+    assert (job.record.file, message in job.record.error) == (good.file, True)
+    wrap_rclone(job, 'real "$@"')
+    assert "stored" in job.run()
+    assert set(contents(store)) == {job.record.file, f"{job.record.file}.sha256"}
+    assert not job.record.error
+
+
+@any_product
+def test_a_snapshot_that_another_leader_stores_meanwhile_wins(job: ScheduledJob, store: pathlib.Path) -> None:
+    other = SnapshotName.new("holdfast", job.server.request("GET", "sys/seal-status").json()["cluster_id"], time.time()).file
+    wrap_rclone(job, f'[ "$1" = copyto ] && touch {store}/{other} {store}/{other}.sha256; real "$@"')
+    assert "another leader" in job.run()
+    assert set(contents(store)) == {other, f"{other}.sha256"}
+
+
+def test_the_token_may_do_nothing_else(job: ScheduledJob) -> None:
+    client = Api(job.server.url, job.token)
+    token = client.request("GET", "auth/token/lookup-self").json()["data"]
+    assert (token["policies"], token["orphan"], token["period"]) == (["holdfast-snapshot"], True, 768 * 3600)
+    for method, path in (("GET", "sys/mounts"), ("PUT", "sys/storage/raft/snapshot"), ("PUT", "holdfast/x"), ("PUT", "cubbyhole/x")):
+        assert client.request(method, path, {"a": "b"}).status_code == 403
+    assert client.request("PUT", "auth/token/renew-self", {}).ok
+    assert client.request("PUT", "auth/token/revoke-self", {}).ok
+    assert "run the playbook holdfast.raft.snapshot_schedule" in job.run(fails=True)
+
+
+def test_another_mount_at_the_path_of_the_record_is_left_alone(server: SingleServer, tmp_path: pathlib.Path) -> None:
+    server.request("DELETE", "sys/mounts/holdfast")
+    server.request("POST", "sys/mounts/holdfast", {"type": "kv-v2"}).raise_for_status()
+    with pytest.raises(ModuleFailed, match="Move the mount that is there"):
+        ScheduledJob(server, tmp_path, {})
+    server.request("DELETE", "sys/mounts/holdfast").raise_for_status()
+
+
+@any_product
+def test_snapshots_reach_s3_and_a_wrong_key_is_reported(job: ScheduledJob, endpoint: str) -> None:
+    job.schedule = {"to": f":s3:{s3_server.BUCKET}/job", "keep": 1, "environment": s3_server.credentials(endpoint)}
+    target = Target(Schedule.parse(job.schedule))
+    wrap_rclone(job, f'echo "$@" >> {job.home}/arguments; real "$@"')
+    job.run()
+    job.run(snapshot=True)
+    stored, pieces = job.record.file, list[bytes]()
+    assert set(target.files()) == {stored, f"{stored}.sha256"}
+    assert target.download(stored, pieces.append) == hashlib.sha256(b"".join(pieces)).hexdigest()
+    with pytest.raises(ArchiveError, match="is missing"):
+        target.download("missing.snap", pieces.append)
+
+    job.schedule["environment"] = s3_server.credentials(endpoint, "reader")
+    output = job.run(snapshot=True, fails=True)
+    assert "rclone cannot write to :s3:backups/job" in job.record.error
+    job.schedule["environment"]["RCLONE_S3_SECRET_ACCESS_KEY"] = f"wrong-{s3_server.SECRET_KEY}"
+    output += job.run(fails=True)
+    assert "rclone cannot list" in job.record.error
+    assert set(target.files()) == {stored, f"{stored}.sha256"}
+    assert s3_server.SECRET_KEY not in output + job.record.error + (job.home / "arguments").read_text()
