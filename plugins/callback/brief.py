@@ -14,15 +14,34 @@ version_added: 0.2.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - Shows one line for each play, the output of M(ansible.builtin.debug) tasks, differences with C(--diff), and failures.
+  - Shows one line for each play, the output of M(ansible.builtin.debug) tasks, warnings and failures. The text of an error is shown once,
+    even if several hosts or tasks report it.
+  - Names the running task when a run has been silent for a while.
+  - With C(--check), it names the tasks that would change something. With C(--diff), it shows the differences.
   - The C(make) targets in a checkout use this callback unless C(VERBOSE=1) is set.
 requirements:
   - Set as C(stdout_callback), or in the environment as C(ANSIBLE_STDOUT_CALLBACK=holdfast.raft.brief).
+options:
+  progress_seconds:
+    description: Seconds without output after which the running task is named. Reminders for the same task take twice as long. With V(0),
+      there are none.
+    type: float
+    default: 15
+    version_added: 0.3.0
+    env:
+      - name: HOLDFAST_PROGRESS_SECONDS
+    ini:
+      - section: callback_holdfast_brief
+        key: progress_seconds
 """
 
+import threading
+import time
 import typing as t
 
 from ansible.plugins.callback import CallbackBase
+
+POLL_INTERVAL_S = 0.2
 
 
 class CallbackModule(CallbackBase):
@@ -34,41 +53,107 @@ class CallbackModule(CallbackBase):
 
     def __init__(self) -> None:
         super().__init__()
-        self._announced = ""
+        self._unannounced_play: t.Any = None
+        self._running: tuple[str, float] | None = None  # the task's name and start time
+        self._last_output = time.monotonic()
+        self._errors: set[str] = set()
+        self._predicted_task = ""
+        self._ended = threading.Event()
+
+    def v2_playbook_on_start(self, playbook: t.Any) -> None:
+        """Start the thread that reports progress. Ansible calls no callback while a task runs."""
+        self._ended.set()
+        self._ended = threading.Event()
+        if (seconds := self.get_option("progress_seconds")) > 0:
+            threading.Thread(target=self._report_progress, args=(seconds, self._ended), daemon=True).start()
+
+    def v2_playbook_on_stats(self, stats: t.Any) -> None:
+        self._ended.set()
 
     def v2_playbook_on_play_start(self, play: t.Any) -> None:
-        """Remember the play's name. It is printed with the first task, so that plays without hosts print nothing."""
-        self._announced = play.get_name().strip()
+        """Remember the play. Its name is printed with the first task, so that plays without hosts print nothing."""
+        self._unannounced_play, self._running = play, None
 
-    def v2_playbook_on_task_start(self, task: t.Any, is_conditional: bool) -> None:
-        if self._announced:
-            self._display.display(f"- {self._announced}", color="green")
-            self._announced = ""
+    def v2_runner_on_start(self, host: t.Any, task: t.Any) -> None:
+        """Announce the play, with the host if it runs on one at a time, and note the task for the progress lines."""
+        if play := self._unannounced_play:
+            self._unannounced_play = None
+            self._print(f"- {play.get_name().strip()}{f': {host.get_name()}' if play.serial in (1, [1]) else ''}", "green")
+        name = _name(task)
+        if _is_action(task, "pause"):  # It may be waiting at a prompt.
+            self._running = None
+        elif not self._running or self._running[0] != name:
+            self._running = (name, time.monotonic())
 
     def v2_runner_on_ok(self, result: t.Any) -> None:
-        if result._task.action in ("debug", "ansible.builtin.debug") and "msg" in result._result:
-            said = result._result["msg"]
-            for line in said if isinstance(said, list) else str(said).splitlines():
-                self._display.display(str(line))
+        self._handle_warnings(result._result)
+        if _is_action(result._task, "debug"):
+            for item in _items(result):
+                self._print_message(item, result._task.args.get("var"))
+        elif result._task.check_mode and result._result.get("changed") and self._predicted_task != result._task._uuid:
+            self._predicted_task = result._task._uuid
+            self._print(f"  would change: {_name(result._task)}", "yellow")
 
     def v2_on_file_diff(self, result: t.Any) -> None:
-        found = result._result.get("diff")
-        if found and result._result.get("changed"):
-            self._display.display(self._get_diff(found))
+        for item in _items(result):
+            if item.get("changed") and item.get("diff") and (text := self._get_diff(item["diff"])):
+                self._print(f"{result._host.get_name()}: {_name(result._task)}:\n{text}")
 
     def v2_runner_on_failed(self, result: t.Any, ignore_errors: bool = False) -> None:
+        self._handle_warnings(result._result)
         if not ignore_errors:
-            self._failed("failed", result)
+            self._print_failure("failed", result)
 
     def v2_runner_on_unreachable(self, result: t.Any) -> None:
-        self._failed("cannot be reached", result)
+        if not result._task.ignore_unreachable:
+            self._print_failure("cannot be reached", result)
 
-    def v2_runner_item_on_failed(self, result: t.Any) -> None:
-        self._failed("failed", result)
+    def _print_message(self, item: t.Mapping[str, t.Any], variable: t.Any) -> None:
+        """Print the message or the variable of a debug task."""
+        if "msg" in item and not variable:
+            for line in item["msg"] if isinstance(item["msg"], list) else str(item["msg"]).splitlines():
+                self._print(str(line))
+        elif isinstance(variable, str) and variable in item:
+            self._print(f"{variable}: {item[variable]}")
 
-    def _failed(self, what: str, result: t.Any) -> None:
-        found = result._result
-        text = found.get("msg") or found.get("censored") or "no reason was given"
-        more = [str(found[name]).strip() for name in ("module_stderr", "stderr") if str(found.get(name) or "").strip()]
-        self._display.display(f"{result._host.get_name()}: {result._task.get_name().strip()}: {what}", color="red")
-        self._display.display("\n".join([str(text), *more]), color="red")
+    def _print_failure(self, what: str, result: t.Any) -> None:
+        """Print the host and the task, and each error that has not been printed yet."""
+        failed = [item for item in _items(result) if item.get("failed") or item.get("unreachable")] or [result._result]
+        errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
+        self._errors.update(errors)
+        heading = f"{result._host.get_name()}: {_name(result._task)}: {what}"
+        self._print("\n".join([heading, *errors]) if errors else f"{heading}, with the same error", "red")
+
+    def _report_progress(self, seconds: float, ended: threading.Event) -> None:
+        """Name the running task whenever nothing has been printed for `seconds`, until `ended` is set."""
+        reported = None
+        while not ended.wait(POLL_INTERVAL_S):
+            running, now = self._running, time.monotonic()
+            if running and now - self._last_output >= (2 * seconds if running == reported else seconds):
+                reported = running
+                self._print(f"  running: {running[0]} ({now - running[1]:.0f} s)")
+
+    def _print(self, text: str, color: str | None = None) -> None:
+        self._last_output = time.monotonic()
+        self._display.display(text, color=color)
+
+
+def _name(task: t.Any) -> str:
+    """Return a task's name without the name of its role."""
+    return str(task.name or task.action).strip()
+
+
+def _is_action(task: t.Any, name: str) -> bool:
+    return task.action in (name, f"ansible.builtin.{name}", f"ansible.legacy.{name}")
+
+
+def _items(result: t.Any) -> list[t.Mapping[str, t.Any]]:
+    """Return the result of each item of a loop, or the only result of a task without one."""
+    found = result._result.get("results") if result._task.loop or result._task.loop_with else None
+    return [item for item in found if not item.get("skipped")] if found else [result._result]
+
+
+def _error(result: t.Mapping[str, t.Any]) -> str:
+    """Return the message of a failed result, with the error output of its module or command."""
+    more = [str(result[name]).strip() for name in ("module_stderr", "stderr") if str(result.get(name) or "").strip()]
+    return "\n".join([str(result.get("msg") or result.get("censored") or "no reason was given"), *more])

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the callback `brief`, with one real run of ansible-playbook."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+from ansible_collections.holdfast.raft.tests.unit.conftest import COLLECTIONS
+
+PLAYBOOK = """
+- name: One at a time
+  hosts: all
+  serial: 1
+  gather_facts: false
+  tasks:
+    - {name: Say, debug: {msg: "{{ item }}"}, loop: ["hello {{ inventory_hostname }}"]}
+- name: Together
+  hosts: all
+  gather_facts: false
+  tasks:
+    - name: Wait for the progress line
+      wait_for: {path: "{{ playbook_dir }}/output", search_regex: "running: Wait for the progress line", timeout: 120}
+      run_once: true
+    - {name: Warn, warner: {}, run_once: true}
+    - name: Predict
+      copy: {content: "{{ item }}\\n", dest: "{{ playbook_dir }}/new"}
+      loop: [visible]
+      check_mode: true
+      run_once: true
+    - {name: Ignore, fail: {msg: harmless}, loop: [1], ignore_errors: true}
+    - {name: Hide, fail: {msg: planted}, loop: [planted], no_log: true, when: inventory_hostname == 'c'}
+    - block:
+        - {name: Break, fail: {msg: the disk is full}, loop: [1, 2]}
+      rescue:
+        - {name: Repeat, fail: {msg: the disk is full}}
+"""
+WARNER = """from ansible.module_utils.basic import AnsibleModule
+module = AnsibleModule({})
+module.warn("the module has a doubt")
+module.exit_json()
+"""
+
+
+@pytest.fixture(scope="module")
+def output(tmp_path_factory: pytest.TempPathFactory) -> str:
+    place = tmp_path_factory.mktemp("brief")
+    (place / "play.yml").write_text(PLAYBOOK)
+    (place / "library").mkdir()
+    (place / "library" / "warner.py").write_text(WARNER)
+    environment = {
+        **os.environ,
+        "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS),
+        "ANSIBLE_HOME": str(place / "home"),
+        "ANSIBLE_NOCOLOR": "1",
+        "ANSIBLE_PYTHON_INTERPRETER": sys.executable,
+        "ANSIBLE_STDOUT_CALLBACK": "holdfast.raft.brief",
+        "HOLDFAST_PROGRESS_SECONDS": "0.3",
+        "PYTHONUNBUFFERED": "1",
+    }
+    command = [pathlib.Path(sys.executable).parent / "ansible-playbook", "-i", "a,b,c", "-c", "local", "--diff", "play.yml"]
+    with (place / "output").open("w") as stream:
+        subprocess.run(command, cwd=place, env=environment, stdin=subprocess.DEVNULL, stdout=stream, stderr=stream, check=False)
+    return (place / "output").read_text()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "- One at a time: b\n",
+        "hello b\n",
+        "- Together\n",
+        "the module has a doubt",
+        "would change: Predict",
+        "+visible",
+        "the disk is full",
+    ],
+)
+def test_each_message_appears_once(output: str, text: str) -> None:
+    assert output.count(text) == 1, output
+
+
+def test_every_failed_host_is_named(output: str) -> None:
+    assert [text for text in ("a: Break: failed", "b: Break: failed", "c: Hide: failed") if text not in output] == [], output
+
+
+def test_a_long_task_shows_progress(output: str) -> None:
+    assert "  running: Wait for the progress line (" in output
+
+
+@pytest.mark.parametrize("text", ["harmless", "planted", "One or more items failed", "Wait for the progress line: failed"])
+def test_ignored_errors_and_hidden_values_do_not_appear(output: str, text: str) -> None:
+    assert text not in output, output
