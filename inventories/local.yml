@@ -8,28 +8,16 @@ all:
     holdfast_cluster_name: local
     holdfast_clean: local
     holdfast_state_dir: "{{ lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') | default(inventory_dir ~ '/../.state/local', true) | realpath }}"
-    holdfast_home: "{{ holdfast_state_dir }}"
+    holdfast_local_dir: "{{ holdfast_state_dir }}"
     # Snapshots and their keys outlive the cluster, so they are not below its directory.
     holdfast_snapshot_dir: >-
       {{ holdfast_state_dir ~ '-snapshots' if lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') else inventory_dir ~ '/../snapshots' }}
     holdfast_old_keys_dir: "{{ '' if lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') else inventory_dir ~ '/../old-keys' }}"
-    # API and cluster ports: 8200 and 8201, 8210 and 8211, and so on, from another number on if the environment says so.
+    # Fixed API and cluster ports: 8200 and 8201, 8210 and 8211, and so on, from another number on if the environment says so.
     node_port: "{{ lookup('ansible.builtin.env', 'HOLDFAST_BASE_PORT') | default(8200, true) | int + 10 * node_number }}"
     holdfast_node_api_addr: "https://127.0.0.1:{{ node_port }}"
-    holdfast_node_listen_address: "127.0.0.1:{{ node_port }}"
-    holdfast_node_cluster_listen_address: "127.0.0.1:{{ node_port | int + 1 }}"
-    holdfast_node_instance: "{{ inventory_hostname }}"
-    holdfast_node_python: "{{ ansible_playbook_python }}"
     holdfast_node_archive: "{{ lookup('ansible.builtin.env', 'HOLDFAST_NODE_ARCHIVE') | default('auto', true) }}"
     holdfast_node_archive_cache: "{{ inventory_dir }}/../.state/cache"
-    holdfast_node_prefix: "{{ holdfast_state_dir }}/opt"
-    holdfast_node_config_dir: "{{ holdfast_state_dir }}/etc"
-    holdfast_node_data_dir: "{{ holdfast_state_dir }}/lib"
-    holdfast_node_run_dir: "{{ holdfast_state_dir }}/run"
-    holdfast_node_log_dir: "{{ holdfast_state_dir }}/log"
-    holdfast_node_become: false
-    holdfast_node_create_user: false
-    holdfast_node_service_manager: process
   children:
     holdfast:
       hosts:

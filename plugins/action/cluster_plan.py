@@ -21,10 +21,17 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
     use_controller,
     with_api_defaults,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import (
+    HostsWithLocalDefaults,
+    WithLocalDefaults,
+    without_role_defaults,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
@@ -39,7 +46,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result: Values = super().run(tmp, task_vars)
         values = task_vars or {}
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
-        given = Templated(values, self._templar.template)
+        given = WithLocalDefaults(values["inventory_hostname"], Templated(without_role_defaults(values), self._templar.template))
         earlier = t.cast(PlanResult, given.get("holdfast_plan") or {})
         if not options["playbook"] and not earlier:
             return {**result, "failed": True, "msg": "there is no plan of this cluster: run the playbook from its beginning"}
@@ -47,7 +54,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             playbook=options["playbook"] or earlier["playbook"],
             variables=RunVariables(given),
             groups=values["groups"],
-            hostvars=values["hostvars"],
+            hostvars=HostsWithLocalDefaults(values["hostvars"]),
             play_hosts=values["ansible_play_hosts"],
             initial_hosts=values["ansible_play_hosts_all"],
             environment=os.environ,
@@ -56,13 +63,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         )
         try:
             if options["step"] in PLANNING_STEPS and earlier.get("playbook") != plan.playbook:
-                self._check_templates(plan, values)
+                self._check_variables(plan, values)
             return {**result, "changed": False, **self._run_step(plan, options["step"], earlier, use_controller(self, values))}
         except (AnsibleError, RaftError) as exc:
-            return {**result, "failed": True, "msg": str(exc)}
+            return {**result, "failed": True, "msg": with_needed_policies(str(exc), plan.playbook)}
 
-    def _check_templates(self, plan: Plan, values: Values) -> None:
-        """Raise RaftError if a variable that the playbook uses cannot be templated for one of the play's hosts.
+    def _check_variables(self, plan: Plan, values: Values) -> None:
+        """Warn about ignored variables. Raise RaftError if one that the playbook uses cannot be templated for a host of the play.
 
         The task receives only the first host's variables, merged with the play's, so those of the other hosts are merged here.
         """
@@ -72,7 +79,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         of_first = values["hostvars"].raw_get(first)
         of_play = {name: value for name, value in values.items() if name not in of_first}
         for host in plan.play_hosts:
-            check_templates(self._templar, host, values if host == first else {**of_play, **values["hostvars"].raw_get(host)}, names)
+            of_host = values if host == first else {**of_play, **values["hostvars"].raw_get(host)}
+            for warning in ignored_variable_warnings(of_host):
+                self._display.warning(warning)  # Ansible shows equal warnings once.
+            check_templates(self._templar, host, of_host, names)
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
         # The previous play has validated the run, and the files that it checked may have changed since.

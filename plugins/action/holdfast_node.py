@@ -26,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
@@ -63,6 +64,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
         # The role is used without the playbooks.
         if self._task._role is not None and options["state"] == "present" and "holdfast_plan" not in task_vars:
+            for warning in ignored_variable_warnings(task_vars):
+                self._display.warning(warning)
             check_templates(self._templar, task_vars["inventory_hostname"], task_vars, used_by("build"))
         arguments = {name: value for name, value in self._task.args.items() if name not in CONTROLLER_OPTIONS}
         if options["state"] in ("absent", "previous"):

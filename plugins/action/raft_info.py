@@ -12,13 +12,12 @@ without `become`, unless the task has `delegate_to`. Such a task needs no addres
 
 from __future__ import annotations
 
-import typing as t
-
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, use_controller, with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -37,4 +36,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
                 values = use_controller(self, values)
         if self._connection.transport.rpartition(".")[2] == "local":
             self._task.args = with_decrypted_files(self._loader, self._task.args)
-        return t.cast(Values, super().run(tmp, values))
+        result: Values = super().run(tmp, values)
+        if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan := values.get("holdfast_plan"), dict):
+            result["msg"] = with_needed_policies(result["msg"], str(plan.get("playbook")))
+        return result

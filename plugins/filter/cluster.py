@@ -12,6 +12,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import hosts as inventory_hosts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import HostsWithLocalDefaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute, argv, flag, names
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.command_line import options
 
@@ -21,6 +22,7 @@ def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: b
 
     With `playbook`, reject variables that only apply when the roles are used directly.
     """
+    hostvars = HostsWithLocalDefaults(hostvars)
     for host in hosts if playbook else ():
         inventory_hosts.check_role_only_variables(host, hostvars[host])
     return [dataclasses.asdict(Member.of(host, hostvars[host])) for host in hosts]
@@ -28,6 +30,7 @@ def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: b
 
 def conflicts(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str]) -> list[str]:
     """Return one message for each pair of hosts whose node IDs, addresses or directories conflict."""
+    hostvars = HostsWithLocalDefaults(hostvars)
     return inventory_hosts.conflicts([(Member.of(host, hostvars[host]), hostvars[host]) for host in hosts])
 
 
@@ -36,6 +39,7 @@ def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.S
 
     For the hosts that take part in the run (`present`), the description includes the state that the role found on them.
     """
+    hostvars = HostsWithLocalDefaults(hostvars)
     return [inventory_hosts.preflight_host(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
 
 

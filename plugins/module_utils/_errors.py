@@ -12,6 +12,8 @@ from __future__ import annotations
 
 import typing as t
 
+TOKEN_USED = "the request used the token"  # begins the note that names the source of a denied token
+
 
 class RaftError(Exception):
     """The base class of the collection's exceptions. `details` are added to the failed task's result."""

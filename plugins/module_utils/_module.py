@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import R
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, KeyStoreError, MissingLibrary, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import TOKEN_USED, Forbidden, KeyStoreError, MissingLibrary, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME, tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
@@ -156,13 +156,17 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
     )
 
 
-def from_environment(module: AnsibleModule) -> str:
-    """Return a note for a permission error if the token came from the environment, where it may be left over from another cluster."""
-    token = module.params.get("token")
-    if not token or module.params.get("token_file") or module.params.get("token_command"):
+def token_source(module: AnsibleModule) -> str:
+    """Return a note for a permission error that says where the token came from, or "" if there is none."""
+    params = module.params
+    if params.get("token_command"):
+        return f"; {TOKEN_USED} from the command {params['token_command'][0]}"
+    if params.get("token_file") and os.path.exists(params["token_file"]):
+        return f"; {TOKEN_USED} in {params['token_file']}"
+    if not params.get("token"):
         return ""
-    name = next((name for name in env("TOKEN")[1] if os.environ.get(name) == token), "")
-    return f"; the request used the token of the environment variable {name}" if name else ""
+    name = next((name for name in env("TOKEN")[1] if os.environ.get(name) == params["token"]), "")
+    return f"; {TOKEN_USED} of {f'the environment variable {name}' if name else 'the option token (in the playbooks: holdfast_token)'}"
 
 
 def awaited(module: AnsibleModule) -> str:
@@ -266,7 +270,7 @@ def run(module: AnsibleModule, action: t.Callable[[AnsibleModule], dict[str, t.A
     except MissingLibrary as exc:
         module.fail_json(msg=missing_required_lib(exc.library), exception=exc.trace)
     except Forbidden as exc:
-        module.fail_json(msg=f"{exc}{from_environment(module)}", **exc.details)
+        module.fail_json(msg=f"{exc}{token_source(module)}", **exc.details)
     except RaftError as exc:
         module.fail_json(msg=str(exc), **exc.details)
     else:

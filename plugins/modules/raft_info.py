@@ -243,9 +243,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft import info as
 def info(module: AnsibleModule) -> dict[str, object]:
     settings = _module.settings_of(module, needs_token=False)
     place = module.params["token_file"] or (module.params["token_command"] or [""])[0]
-    hint = (
-        f"; {'the request used the' if settings.token else 'there is no'} token in {place}" if place else _module.from_environment(module)
-    )
+    hint = f"; there is no token in {place}" if place and not settings.token else _module.token_source(module)
     options = {name: module.params[name] for name in ("probe", "read_metrics")}
     result = raft_info.read(module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0)
     if result["members"] and any(module.params[name] for name in stored_keys.options()):

@@ -384,7 +384,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
             try:
                 observed = _observe_cluster(hosts, settings, patient=bool(work.restarting and not work.sealed))
             except Forbidden as exc:
-                problem = f"{exc}{_module.from_environment(module)}"
+                problem = f"{exc}{_module.token_source(module)}"
         if work.restarting or work.joining or params["recovery"]:
             preflight_checks.check_token(
                 work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_key_source(module)}")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A test that runs the scenario in docs/molecule.md verbatim."""
+"""A test that runs the role and the scenario in docs/molecule.md verbatim."""
 
 from __future__ import annotations
 
@@ -10,28 +10,29 @@ import subprocess
 import sys
 
 import pytest
-from local_cluster import ROOT, collections_path, free_base
+from local_cluster import ROOT, collections_path
 
 pytestmark = pytest.mark.gate
 
-FILES = ("molecule", "inventory", "prepare", "cleanup", "converge")
 
-
-def test_the_documented_scenario_passes(tmp_path: pathlib.Path, archive: str) -> None:
-    scenario = tmp_path / "molecule" / "default"
-    scenario.mkdir(parents=True)
-    blocks = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "molecule.md").read_text())
-    base = free_base()
-    for name, text in zip(FILES, blocks, strict=True):
-        own = re.sub("port: 182(..)", lambda port: f"port: {base + int(port[1])}", text).replace(
-            "  vars:\n", f"  vars:\n    holdfast_node_archive: {archive}\n", 1
-        )
-        (scenario / f"{name}.yml").write_text(own if name == "inventory" else text)
+def test_the_documented_scenario_passes(tmp_path: pathlib.Path) -> None:
+    role, home = tmp_path / "webapp", tmp_path / "ansible"
+    for block in re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "molecule.md").read_text()):
+        path = role / block.splitlines()[0].removeprefix("# ")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(block)
     programs = pathlib.Path(sys.executable).parent
     environment = {
-        **{name: value for name, value in os.environ.items() if name != "ANSIBLE_CONFIG"},
+        **{name: value for name, value in os.environ.items() if not name.startswith(("ANSIBLE_", "MOLECULE_", "BAO_", "VAULT_"))},
         "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}",
         "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
+        "ANSIBLE_HOME": str(home),
+        "ANSIBLE_NOCOLOR": "1",
     }
-    done = subprocess.run([programs / "molecule", "test"], cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    done = subprocess.run([programs / "molecule", "test"], cwd=role, env=environment, capture_output=True, text=True, check=False)
+    output = done.stdout + done.stderr
     assert done.returncode == 0, done.stdout[-8000:] + done.stderr[-2000:]
+    assert "All assertions passed" in output
+    assert "reserved name" not in output
+    assert "is not a variable" not in output
+    assert list(tmp_path.rglob("init.json")) == []

@@ -66,7 +66,7 @@ def test_host_names_may_differ_from_node_ids(cluster: LocalCluster, tmp_path: pa
     for number in (1, 2, 3):
         text = text.replace(f"n{number}: {{", f"vault{number}: {{holdfast_node_instance: n{number}, ")
     inventory = tmp_path / "renamed.yml"
-    inventory.write_text(text.replace("    holdfast_node_instance:", "    unused:"))
+    inventory.write_text(text)
     renamed = ("-i", str(inventory), "-e", f"holdfast_node_archive_cache={tmp_path}")
 
     def play(playbook: str, *arguments: str) -> tuple[int, str]:

@@ -27,7 +27,7 @@ class TwoClusters(LocalCluster):
         place = str(self.state / "cluster")
         text = (ROOT / "inventories" / "local-grow.yml").read_text().replace("{{ holdfast_state_dir }}", place)
         values = yaml.safe_load(text)["all"]["vars"]
-        for name in ("holdfast_state_dir", "holdfast_clean", "holdfast_snapshot_dir", "holdfast_cluster_name", "holdfast_home"):
+        for name in ("holdfast_state_dir", "holdfast_clean", "holdfast_snapshot_dir", "holdfast_cluster_name"):
             del values[name]
         values["holdfast_node_archive_cache"] = str(ROOT / ".state" / "cache")
         number = {"n1": {"node_number": 0}, "n2": {"node_number": 1}, "n3": {"node_number": 2}, "n4": {"node_number": 3}}

@@ -31,7 +31,16 @@ VARIABLES = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 <!-- Written by tools/generate/role_docs.py. -->
 # Playbook variables
 
-Set these variables in the inventory or with `-e`. The playbooks reject wrong types and likely typos before they change anything.
+Set these variables in the inventory or with `-e`. A first cluster needs none of them, and most clusters need only these:
+
+| Variable | Use it to |
+|---|---|
+{common}
+
+## All variables
+
+The playbooks reject a wrong type, or a name that is one typing error away from a known one, before they change anything.
+Any other unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
 For the order in which token sources apply, see [Tokens and policies](tokens-and-policies.md#where-the-playbooks-find-the-token).
 
 The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and their certificates. They are documented with the roles
@@ -39,6 +48,19 @@ The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and t
 `holdfast_node_non_voter: true` joins as a non-voter, whichever join method it uses.
 
 """
+COMMON = {
+    "holdfast_cluster_name": "Name the cluster. Its keys are in `~/.holdfast/NAME` on the controller.",
+    "holdfast_release": "Install OpenBao or Vault from a release file, instead of holdfast.",
+    "holdfast_config": "Declare mounts, policies, auth methods, roles and users.",
+    "holdfast_seal": "Unseal the servers automatically, for example with `{static: {}}`.",
+    "holdfast_audit": "Write an audit log.",
+    "holdfast_node_api_addr": "Set a server's API address, if it is not `https://ANSIBLE_HOST:8200`.",
+    "holdfast_node_settings": "Add settings to the server's configuration, such as `{ui: true}` for OpenBao and Vault.",
+    "holdfast_node_log_level": "Set the servers' log level.",
+    "holdfast_token_file": "Use another token than the stored root token.",
+    "holdfast_service": "Manage servers that you installed yourself, by naming their systemd unit.",
+    "holdfast_local_dir": "Run a [test cluster](molecule.md) on this machine.",
+}
 TAKEN = """
 ## Role variables that the playbooks set
 
@@ -163,7 +185,8 @@ def variables() -> str:
         text = setting.about + (f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else "")
         rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {setting.playbooks} | {text} |")
     taken = ["| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other)) for name, other in known.ROLE_ONLY.items()]
-    return VARIABLES + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
+    common = "\n".join(f"| `{name}` | {use} |" for name, use in COMMON.items())
+    return VARIABLES.format(common=common) + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
 
 
 def main() -> int:

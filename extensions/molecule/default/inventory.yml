@@ -7,35 +7,19 @@ all:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     holdfast_cluster_name: local
     holdfast_clean: local
-    holdfast_state_dir: "{{ lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') | default(inventory_dir ~ '/../.state/local', true) | realpath }}"
-    holdfast_home: "{{ holdfast_state_dir }}"
-    # API and cluster ports: 8200 and 8201, 8210 and 8211, and so on, from another number on if the environment says so.
-    node_port: "{{ lookup('ansible.builtin.env', 'HOLDFAST_BASE_PORT') | default(8200, true) | int + 10 * node_number }}"
-    holdfast_node_api_addr: "https://127.0.0.1:{{ node_port }}"
-    holdfast_node_listen_address: "127.0.0.1:{{ node_port }}"
-    holdfast_node_cluster_listen_address: "127.0.0.1:{{ node_port | int + 1 }}"
-    holdfast_node_instance: "{{ inventory_hostname }}"
-    holdfast_node_python: "{{ ansible_playbook_python }}"
+    holdfast_local_dir: "{{ lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') | default(inventory_dir ~ '/../.state/local', true) | realpath }}"
     holdfast_node_archive: "{{ lookup('ansible.builtin.env', 'HOLDFAST_NODE_ARCHIVE') | default('auto', true) }}"
     holdfast_node_archive_cache: "{{ inventory_dir }}/../.state/cache"
-    holdfast_node_prefix: "{{ holdfast_state_dir }}/opt"
-    holdfast_node_config_dir: "{{ holdfast_state_dir }}/etc"
-    holdfast_node_data_dir: "{{ holdfast_state_dir }}/lib"
-    holdfast_node_run_dir: "{{ holdfast_state_dir }}/run"
-    holdfast_node_log_dir: "{{ holdfast_state_dir }}/log"
-    holdfast_node_become: false
-    holdfast_node_create_user: false
-    holdfast_node_service_manager: process
   children:
     holdfast:
       hosts:
-        n1: {node_number: 0}
-        n2: {node_number: 1}
-        n3: {node_number: 2}
+        n1: {}
+        n2: {}
+        n3: {}
     five:
       hosts:
         n1: {}
         n2: {}
         n3: {}
-        n4: {node_number: 3}
-        n5: {node_number: 4}
+        n4: {}
+        n5: {}

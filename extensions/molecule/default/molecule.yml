@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Three to five nodes on this machine, as supervised processes. HOLDFAST_BASE_PORT and HOLDFAST_STATE_DIR say where,
+# Three to five nodes on this machine, as supervised processes. HOLDFAST_STATE_DIR says where,
 # HOLDFAST_NODE_ARCHIVE may name a ready archive. `make test-molecule` sets them.
 driver:
   name: default
@@ -17,7 +17,6 @@ provisioner:
   env:
     ANSIBLE_COLLECTIONS_PATH: ${ANSIBLE_COLLECTIONS_PATH}
     HOLDFAST_STATE_DIR: ${HOLDFAST_STATE_DIR}
-    HOLDFAST_BASE_PORT: ${HOLDFAST_BASE_PORT}
     HOLDFAST_NODE_ARCHIVE: ${HOLDFAST_NODE_ARCHIVE}
   config_options:
     defaults:

@@ -28,7 +28,7 @@ LATER = ("holdfast_plan", "holdfast_api")  # The playbooks define these after th
 def check_templates(templar: t.Any, host: str, variables: Variables, names: t.Iterable[str]) -> None:
     """Raise RaftError if one of the named variables cannot be templated. `variables` are the host's, not yet templated."""
     # A value may refer to a default of the role. Only its presence matters here.
-    templar = templar.copy_with_new_env(available_variables={**_role_defaults(), **variables})
+    templar = templar.copy_with_new_env(available_variables={**role_defaults(), **variables})
     for name in sorted(set(names) & set(variables)):
         try:
             templar.template(variables[name])
@@ -52,5 +52,6 @@ def _reason(error: AnsibleError) -> str:
 
 
 @functools.lru_cache(maxsize=None)
-def _role_defaults() -> dict[str, t.Any]:
+def role_defaults() -> dict[str, t.Any]:
+    """Return the defaults of the role holdfast_node, not yet templated."""
     return dict(yaml.safe_load(DEFAULTS.read_text(encoding="utf-8")))

@@ -9,7 +9,6 @@ The role variables holdfast_node_* and holdfast_pki_* are the options of the mod
 
 from __future__ import annotations
 
-import difflib
 import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
@@ -56,6 +55,11 @@ SETTINGS = {
     ),
     "holdfast_cluster_name": Setting(
         "str", "Name of the cluster. Playbooks that destroy data need it as confirmation.", default="holdfast"
+    ),
+    "holdfast_local_dir": Setting(
+        "path",
+        "Run a [test cluster](molecule.md) on the controller, without root or systemd, and keep all its files in this directory. Set it "
+        "in the inventory, with `ansible_connection: local`.",
     ),
     # Files on the controller
     "holdfast_home": Setting("path", "Directory of keys, certificates and snapshots, on the controller.", default="~/.holdfast/NAME"),
@@ -241,6 +245,8 @@ SETTINGS = {
 ROLES = {"holdfast_node": holdfast_node.SPEC, "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}}}
 for name in ("state", "older_than"):  # Only the playbooks set these.
     del ROLES["holdfast_pki"][name]
+# Options of those modules for which there is no variable of the same name.
+MODULE_ONLY = ("_given", "seen", "node_id", "tls_ca_content", "tls_cert_content", "tls_key_content", "path", "clients", "servers")
 # Role variables that the playbooks set themselves, each with the variable or playbook to use instead.
 ROLE_ONLY = {
     "holdfast_node_cluster_name": "holdfast_cluster_name",
@@ -279,12 +285,26 @@ INCLUDED = {
 }
 ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
 PLAIN = (str, int, float, list, dict)
-TYPO_SIMILARITY = 0.88  # The similarity to a known name above which an unknown name counts as a typo.
+PREFIX = "holdfast_"
+# Inventories that are older than these variables may use a similar name for something else, so that is never an error.
+ADDED_AFTER_0_2 = (
+    "holdfast_local_dir",
+    "holdfast_config",
+    "holdfast_certificate_days",
+    "holdfast_data_dir",
+    "holdfast_node_previous_seal_key_src",
+    "holdfast_node_rollback",
+    "holdfast_old_keys_dir",
+    "holdfast_recover_despite_quorum",
+    "holdfast_release_checksum",
+    "holdfast_rotate_seal_key",
+    "holdfast_status_hosts",
+)
 
 
 def known() -> set[str]:
     """Return the names of all variables of the playbooks and roles."""
-    of_roles = {f"{role}_{name}" for role, spec in ROLES.items() for name in spec}
+    of_roles = {f"{role}_{name}" for role, spec in ROLES.items() for name in spec if name not in MODULE_ONLY}
     return {
         *SETTINGS,
         *of_roles,
@@ -315,13 +335,13 @@ def used_by(playbook: str) -> set[str]:
 def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
     """Return an error message for each invalid variable in `given`.
 
-    Templates and empty values are skipped. An unknown name may be the user's own variable, so it is reported only if it resembles a known
-    one.
+    Templates and empty values are skipped. An unknown name may be the user's own variable, so it is an error only if it is one typing
+    error away from a known one. unknown.py warns about the others.
     """
     ours, found = known(), []
-    values = {name: value for name, value in given.items() if str(name).startswith("holdfast_") and value not in ("", None)}
+    values = {name: value for name, value in given.items() if str(name).startswith(PREFIX) and value not in ("", None)}
     for name in sorted(set(values) - ours):
-        like = difflib.get_close_matches(name, ours, n=1, cutoff=TYPO_SIMILARITY)
+        like = sorted(other for other in ours if _is_typo(name, other) and not other.startswith(ADDED_AFTER_0_2))
         if like:
             found.append(f"there is no variable {name}; did you mean {like[0]}?")
     settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
@@ -339,6 +359,13 @@ def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
 def role_only_errors(given: t.Iterable[str]) -> list[str]:
     """Return an error message for each name in `given` that works only with the roles, and not with the playbooks."""
     return [f"{name} is for the role alone, use {ROLE_ONLY[name]}" for name in sorted(given) if name in ROLE_ONLY]
+
+
+def _is_typo(name: str, other: str) -> bool:
+    """Return whether two different names differ by one added, missing or wrong character, or by two swapped neighbours."""
+    same = next((index for index, pair in enumerate(zip(name, other)) if pair[0] != pair[1]), min(len(name), len(other)))
+    one, two = name[same:], other[same:]
+    return one[1:] == two or one == two[1:] or one[1:] == two[1:] or (one[:2] == two[:2][::-1] and one[2:] == two[2:])
 
 
 def _is_plain(value: t.Any) -> bool:

@@ -29,7 +29,7 @@ class Run:
     - `service`: the systemd unit of unmanaged servers.
     - `not_checked`: the checks that were left out, each with the reason.
     - `keys`: the summary lines about keys.
-    - `environment`: the file of shell variables for clients. `client`: a client program on this machine.
+    - `environment`: the file of shell variables for clients. `client`: a client program on this machine. `program`: the servers' own.
     - `before`: the nodes that raft_info returned before an upgrade. `finished`: this run made a rollback impossible.
     """
 
@@ -47,6 +47,7 @@ class Run:
     keys: t.Sequence[str] = ()
     environment: str = ""
     client: str = ""
+    program: str = "holdfast"
     before: t.Sequence[t.Mapping[str, t.Any]] = ()
     finished: bool = False
 
@@ -118,7 +119,8 @@ def next_steps(info: Info, run: Run, findings: t.Sequence[Finding], shell: Shell
     if upgraded(info, run) and not run.finished:
         steps.append(f"{shell.playbook('upgrade -e holdfast_finish_upgrade=true')}   # once you will not need a rollback")
     if run.environment:
-        then = f" && {run.client} status" if run.client else "   # then every client of Vault and OpenBao finds the cluster"
+        clients = "every client of Vault and OpenBao" if run.program == "holdfast" else f"`{run.program} status`, like any other client,"
+        then = f" && {run.client} status" if run.client else f"   # then {clients} finds the cluster"
         steps.append(f". {shlex.quote(run.environment)}{then}")
     return steps
 
@@ -126,8 +128,8 @@ def next_steps(info: Info, run: Run, findings: t.Sequence[Finding], shell: Shell
 def environment(url: str, ca_cert: str, token_command: t.Sequence[str], token_file: str, program: str) -> str:
     """Return a shell file that points Vault, OpenBao and holdfast clients at the cluster.
 
-    The file holds no secret, because it reads the token from the key store. `program` is the path of the holdfast CLI, if this machine
-    has it.
+    The file holds no secret, because it reads the token from the key store. `program` is the path of the servers' command, if this
+    machine has it.
     """
     values = {"ADDR": shlex.quote(url), **({"CACERT": shlex.quote(ca_cert)} if ca_cert else {})}
     if token_command or token_file:

@@ -28,6 +28,20 @@ def check_managed_servers(plan: Plan) -> str:
     return plan.foreign(installs=plan.playbook not in SUPPORT_UNMANAGED)
 
 
+def check_local_cluster(plan: Plan) -> str:
+    """Refuse a holdfast_local_dir that some hosts lack, or that is set for hosts which Ansible would reach over SSH."""
+    if not plan.variables.text("holdfast_local_dir"):
+        return ""
+    for host in plan.wanted:
+        for name in ("holdfast_local_dir", "ansible_connection"):
+            if not plan.hostvars[host].get(name):
+                return (
+                    f"holdfast_local_dir runs the servers on this machine, and the inventory has no {name} for {host}. Nothing was "
+                    "changed. Set holdfast_local_dir and ansible_connection: local for the whole group, in the inventory"
+                )
+    return ""
+
+
 def check_unique_settings(plan: Plan) -> str:
     """Refuse an inventory in which two servers share a node ID, address, port or directory."""
     found = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
@@ -316,4 +330,4 @@ RULES: dict[str, tuple[Rule, ...]] = {
 
 def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
-    return next(filter(None, (rule(plan) for rule in RULES[plan.playbook])), "")
+    return next(filter(None, (rule(plan) for rule in (check_local_cluster, *RULES[plan.playbook]))), "")

@@ -19,7 +19,7 @@ from ansible import constants
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
@@ -61,12 +61,13 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
     info = earlier["info"] if earlier.get("settled") else _read(plan, run_module, read_metrics=False)
     writes_shell = plan.playbook in BUILDS or (plan.playbook in REMOVING and os.path.isfile(plan.paths.environment))
-    shell = _shell(plan, earlier) if writes_shell and not plan.check_mode else ""
+    evidence, commands = gather(plan, info, earlier), _commands(plan, earlier)
+    product = KINDS.get(evidence.product, HOLDFAST)
+    shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
     keys, key_fault = report_keys(plan, run_module, info)
     run = _run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
     unchecked = [*info["not_checked"], *earlier.get("unproven_keys", ()), *uninspected(plan)] if plan.playbook == "status" else []
-    run = dataclasses.replace(run, keys=keys, not_checked=unchecked)
-    evidence, commands = gather(plan, info, earlier), _commands(plan, earlier)
+    run = dataclasses.replace(run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program)
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)
     said = summary.lines(info, run, evidence, findings) + (["next:", *following] if following else [])
@@ -163,24 +164,29 @@ def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
         waiting=[host for host in outdated if (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("restart")],
         service=plan.service,
         environment=plan.paths.environment if has_shell else "",
-        client="holdfast" if _program(plan) else next(filter(shutil.which, ("holdfast", "bao", "vault")), ""),
         before=earlier["versions"],
         # OpenBao and Vault cannot roll back once the new version has been leader.
         finished=plan.variables.flag("holdfast_finish_upgrade") or bool(plan.release),
     )
 
 
-def _program(plan: Plan) -> str:
-    """Return the path of the holdfast CLI on this machine, or an empty string."""
-    path = f"{plan.variables.text('holdfast_node_prefix', '/opt/holdfast')}/current/bin/holdfast"
+def _client(plan: Plan, product: Product) -> str:
+    """Return the product's command if this machine has it, or an empty string. For holdfast, bao and vault also serve."""
+    names = [kind.program for kind in KINDS.values()] if product == HOLDFAST else [product.program]
+    return product.program if _program(plan, product) else next(filter(shutil.which, names), "")
+
+
+def _program(plan: Plan, product: Product) -> str:
+    """Return the path of the product's command if the playbooks have installed it on this machine, or an empty string."""
+    path = f"{plan.variables.path('holdfast_node_prefix', f'/opt/{product.word}')}/current/bin/{product.program}"
     return path if os.path.isfile(path) else ""
 
 
-def _shell(plan: Plan, earlier: PlanResult) -> str:
+def _shell(plan: Plan, earlier: PlanResult, product: Product) -> str:
     """Return the content of the shell file, or an empty string if the file is up to date."""
     api = earlier["api"]
     token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
-    text = summary.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan))
+    text = summary.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan, product))
     try:
         with open(plan.paths.environment, encoding="utf-8") as stream:
             return "" if stream.read() == text else text

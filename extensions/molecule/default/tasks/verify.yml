@@ -2,9 +2,9 @@
 ---
 - name: Ask every server
   holdfast.raft.raft_info:
-    url: "{{ verify_hosts | map('extract', hostvars, 'holdfast_node_api_addr') | list }}"
-    ca_cert: "{{ holdfast_home }}/pki/ca.pem"
-    token_file: "{{ holdfast_home }}/secrets/init.json"
+    url: "{{ hostvars | holdfast.raft.members(verify_hosts) | map(attribute='url') }}"
+    ca_cert: "{{ holdfast_local_dir }}/pki/ca.pem"
+    token_file: "{{ holdfast_local_dir }}/secrets/init.json"
   register: verify_info
   run_once: true
   delegate_to: localhost

@@ -11,8 +11,11 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.summary import Run, environment, lines, next_steps
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import EMPTY, LOST, NO_LEADER, SEALED, STOPPED, URL, evidence
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 URLS = list(URL.values())
 
@@ -91,3 +94,25 @@ def test_the_shell_environment_file_works_and_has_no_secret(tmp_path: pathlib.Pa
         shown = 'printf "%s|" "$BAO_ADDR" "$VAULT_ADDR" "$VAULT_CACERT" "$BAO_TOKEN" "$VAULT_TOKEN" "${PATH%%:*}"'
         done = subprocess.run(["sh", "-ec", f". '{tmp_path}/env'; {shown}"], capture_output=True, text=True, check=True)
         assert done.stdout.split("|")[:6] == [URLS[0], URLS[0], "/the ca.pem", "s.the token", "s.the token", "/opt/x/bin"]
+
+
+@pytest.mark.parametrize(
+    ("product", "installed", "hint"),
+    [
+        ("OpenBao", ("holdfast", "bao", "vault"), " && bao status"),
+        ("Vault", ("holdfast", "bao", "vault"), " && vault status"),
+        ("OpenBao", ("holdfast",), "   # then `bao status`"),
+        ("holdfast", ("holdfast", "bao"), " && holdfast status"),
+        ("holdfast", ("vault",), " && vault status"),
+    ],
+)
+def test_the_next_step_names_the_servers_own_command(
+    product: str, installed: tuple[str, ...], hint: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in installed:
+        (tmp_path / name).touch(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    client = show._client(plan(holdfast_node_prefix=str(tmp_path)), KINDS[product])
+    run = Run("prod", environment="/env", client=client, program=KINDS[product].program)
+    (step,) = next_steps({"initialized": True, "nodes": []}, run, [], Shell(str))
+    assert step.startswith(f". /env{hint}")
