@@ -42,6 +42,7 @@ import typing as t
 from ansible.plugins.callback import CallbackBase
 
 POLL_INTERVAL_S = 0.2
+PROBLEM = "problem: "  # begins a line of the summary, whose text the final error of `status` repeats
 
 
 class CallbackModule(CallbackBase):
@@ -57,6 +58,7 @@ class CallbackModule(CallbackBase):
         self._running: tuple[str, float] | None = None  # the task's name and start time
         self._last_output = time.monotonic()
         self._errors: set[str] = set()
+        self._problems: list[str] = []
         self._predicted_task = ""
         self._ended = threading.Event()
 
@@ -113,6 +115,8 @@ class CallbackModule(CallbackBase):
         if "msg" in item and not variable:
             for line in item["msg"] if isinstance(item["msg"], list) else str(item["msg"]).splitlines():
                 self._print(str(line))
+                if str(line).startswith(PROBLEM):
+                    self._problems.append(str(line)[len(PROBLEM) :])
         elif isinstance(variable, str) and variable in item:
             self._print(f"{variable}: {item[variable]}")
 
@@ -122,7 +126,12 @@ class CallbackModule(CallbackBase):
         errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
         self._errors.update(errors)
         heading = f"{result._host.get_name()}: {_name(result._task)}: {what}"
-        self._print("\n".join([heading, *errors]) if errors else f"{heading}, with the same error", "red")
+        if not errors:
+            self._print(f"{heading}, with the same error", "red")
+        elif self._problems and all(problem in text for problem in self._problems for text in errors):
+            self._print(f"{heading}, because of the problems above", "red")
+        else:
+            self._print("\n".join([heading, *errors]), "red")
 
     def _report_progress(self, seconds: float, ended: threading.Event) -> None:
         """Name the running task whenever nothing has been printed for `seconds`, until `ended` is set."""

@@ -34,6 +34,8 @@ PLAYBOOK = """
       run_once: true
     - {name: Ignore, fail: {msg: harmless}, loop: [1], ignore_errors: true}
     - {name: Hide, fail: {msg: planted}, loop: [planted], no_log: true, when: inventory_hostname == 'c'}
+    - {name: Report, debug: {msg: ["problem: d is sealed"]}, when: inventory_hostname == 'd'}
+    - {name: Conclude, fail: {msg: "cluster: d is sealed"}, when: inventory_hostname == 'd'}
     - block:
         - {name: Break, fail: {msg: the disk is full}, loop: [1, 2]}
       rescue:
@@ -62,7 +64,7 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
         "HOLDFAST_PROGRESS_SECONDS": "0.3",
         "PYTHONUNBUFFERED": "1",
     }
-    command = [pathlib.Path(sys.executable).parent / "ansible-playbook", "-i", "a,b,c", "-c", "local", "--diff", "play.yml"]
+    command = [pathlib.Path(sys.executable).parent / "ansible-playbook", "-i", "a,b,c,d", "-c", "local", "--diff", "play.yml"]
     with (place / "output").open("w") as stream:
         subprocess.run(command, cwd=place, env=environment, stdin=subprocess.DEVNULL, stdout=stream, stderr=stream, check=False)
     return (place / "output").read_text()
@@ -78,6 +80,7 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
         "would change: Predict",
         "+visible",
         "the disk is full",
+        "d is sealed",
     ],
 )
 def test_each_message_appears_once(output: str, text: str) -> None:
@@ -85,7 +88,9 @@ def test_each_message_appears_once(output: str, text: str) -> None:
 
 
 def test_every_failed_host_is_named(output: str) -> None:
-    assert [text for text in ("a: Break: failed", "b: Break: failed", "c: Hide: failed") if text not in output] == [], output
+    assert [
+        text for text in ("a: Break: failed", "b: Break: failed", "c: Hide: failed", "d: Conclude: failed") if text not in output
+    ] == [], output
 
 
 def test_a_long_task_shows_progress(output: str) -> None:
