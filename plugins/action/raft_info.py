@@ -38,5 +38,6 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         result: Values = super().run(tmp, values)
         if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan := values.get("holdfast_plan"), dict):
-            result["msg"] = with_needed_policies(result["msg"], str(plan.get("playbook")))
+            configures = self._task.action.endswith("api_objects")  # This part of build needs other permissions than the rest.
+            result["msg"] = with_needed_policies(result["msg"], "configure" if configures else str(plan.get("playbook")))
         return result

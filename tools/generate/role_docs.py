@@ -51,7 +51,7 @@ The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and t
 COMMON = {
     "holdfast_cluster_name": "Name the cluster. Its keys are in `~/.holdfast/NAME` on the controller.",
     "holdfast_release": "Install OpenBao or Vault from a release file, instead of holdfast.",
-    "holdfast_config": "Declare mounts, policies, auth methods, roles and users.",
+    "holdfast_config": "Declare [mounts, policies, auth methods, roles and users](configure.md).",
     "holdfast_seal": "Unseal the servers automatically, for example with `{static: {}}`.",
     "holdfast_audit": "Write an audit log.",
     "holdfast_node_api_addr": "Set a server's API address, if it is not `https://ANSIBLE_HOST:8200`.",

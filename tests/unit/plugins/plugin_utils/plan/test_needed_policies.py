@@ -41,6 +41,10 @@ def test_other_errors_stay_as_they_are(message: str, playbook: str) -> None:
     assert with_needed_policies(message, playbook) == message
 
 
+def test_the_configuration_needs_a_policy_of_the_users_own() -> None:
+    assert "with a policy for its paths" in with_needed_policies("the request used the token in /a", "configure")
+
+
 def test_the_policies_are_those_of_the_manual() -> None:
     rows = re.findall(r"(?m)^\| ((?:`\w+`,? )+)\| (`holdfast-.*?) \|", (ROOT / "docs" / "tokens-and-policies.md").read_text())
     documented = {name: tuple(re.findall(r"holdfast-(\w+)", policies)) for names, policies in rows for name in re.findall(r"\w+", names)}
