@@ -33,8 +33,6 @@ VARIABLES = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 
 Set these variables in the inventory or with `-e`. A first cluster needs none of them, and most clusters need only these:
 
-| Variable | Use it to |
-|---|---|
 {common}
 
 ## All variables
@@ -185,7 +183,7 @@ def variables() -> str:
         text = setting.about + (f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else "")
         rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {setting.playbooks} | {text} |")
     taken = ["| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other)) for name, other in known.ROLE_ONLY.items()]
-    common = "\n".join(f"| `{name}` | {use} |" for name, use in COMMON.items())
+    common = "\n".join(f"- `{name}`: {use}" for name, use in COMMON.items())
     return VARIABLES.format(common=common) + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
 
 

@@ -12,7 +12,8 @@
          | default(ansible_host, true) | default(inventory_hostname, true) }}
     cluster_addr: "{{ holdfast_node_cluster_addr | default(omit, true) }}"
     listen_address: "{{ _holdfast_node_local.holdfast_node_listen_address | default(holdfast_node_listen_address) | default(omit, true) }}"
-    cluster_listen_address: "{{ _holdfast_node_local.holdfast_node_cluster_listen_address | default(holdfast_node_cluster_listen_address) | default(omit, true) }}"
+    cluster_listen_address: >-
+      {{ _holdfast_node_local.holdfast_node_cluster_listen_address | default(holdfast_node_cluster_listen_address) | default(omit, true) }}
     cluster_name: "{{ holdfast_node_cluster_name | default(omit, true) }}"
     remove_only: "{{ holdfast_node_remove_only | default(omit, true) }}"
     non_voter: "{{ holdfast_node_non_voter }}"
