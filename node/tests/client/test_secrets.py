@@ -124,12 +124,30 @@ def test_generic_commands_work_on_any_path(call: Call, tmp_path: Path) -> None:
     assert call("delete", "one/a b?")[0] == 0
     assert call("read", "one/a b?") == (2, "", "Error: No value found at one/a b?\n")
     assert call("list", "-format=json", "one") == (2, "{}\n", "Error: No value found at one\n")
-    assert "cannot be changed" in call("kv", "enable-versioning", "one")[2]
     assert call("secrets", "tune", "-description=old", "one")[0] == 0
     assert "old" in call("secrets", "list")[1]
     assert "map[version:1]" in call("secrets", "list", "-detailed")[1]
+    assert call("kv", "put", "one/a", "k=v")[0] == 0
+    assert call("kv", "enable-versioning", "one")[:2] == (0, "Success! Tuned the secrets engine at: one/\n")
+    assert call("kv", "get", "-version=1", "-field=k", "one/a")[:2] == (0, "v")
     assert call("secrets", "disable", "one")[0] == 0
     assert "one/" not in json.loads(call("secrets", "list", "-format=json")[1])
+
+
+def test_moves_and_token_roles(call: Call) -> None:
+    call("secrets", "enable", "-path=old", "kv")
+    call("kv", "put", "old/a", "k=v")
+    assert "Success! Finished moving secrets engine old/ to new/" in call("secrets", "move", "old", "new/")[1]
+    assert call("kv", "get", "-field=k", "new/a")[:2] == (0, "v")
+    assert 'no matching mount at "old/"' in call("secrets", "move", "old", "other")[2]
+    call("auth", "enable", "approle")
+    assert "Finished moving auth method auth/approle/ to auth/apps/" in call("auth", "move", "auth/approle", "apps")[1]
+    assert call("write", "auth/token/roles/ci", "allowed_policies=build")[0] == 0
+    made = json.loads(call("token", "create", "-role=ci", "-format=json")[1])["auth"]
+    assert made["policies"] == ["build", "default"]
+    assert call("token", "lookup", made["client_token"])[0] == 0
+    assert call("token", "revoke", "-mode=path", "auth/token/create/ci")[0] == 0
+    assert "bad token" in call("token", "lookup", made["client_token"])[2]
 
 
 def test_tokens_and_policies(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

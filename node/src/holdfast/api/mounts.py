@@ -9,7 +9,7 @@ from typing import Any
 from holdfast.api.tune import config_of
 from holdfast.auth.registry import AUTH
 from holdfast.core.core import HoldfastCore
-from holdfast.core.mounts.entry import BUILT_IN, MountEntry
+from holdfast.core.mounts.entry import AUTH_PATH, BUILT_IN, MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.policy.acl import Acl
 from holdfast.core.request import AuthRequirement, Request
@@ -44,8 +44,16 @@ async def _list(core: HoldfastCore, request: Request) -> Response:
     return Response({path: table[path].entry.info() for path in sorted(table)}, top_level=True)
 
 
+def _auth_below_mounts(core: HoldfastCore, request: Request) -> Mount | None:
+    """Return the auth method that a request to `sys/mounts/auth/PATH` names, or None."""
+    path = _path(request)
+    if _is_auth_request(request) or not path.startswith(AUTH_PATH):
+        return None
+    return core.unsealed().mounts.auth.get(path.removeprefix(AUTH_PATH))
+
+
 async def _read(core: HoldfastCore, request: Request) -> Response:
-    mount = _table(core, request).get(_path(request))
+    mount = _table(core, request).get(_path(request)) or _auth_below_mounts(core, request)
     if mount is None:
         raise ApiError(
             400, f"No {'auth engine' if _is_auth_request(request) else 'secret engine mount'} at {_path(request)}"
@@ -88,6 +96,8 @@ async def _enable(core: HoldfastCore, request: Request) -> None:
 
 
 async def _disable(core: HoldfastCore, request: Request) -> None:
+    if _auth_below_mounts(core, request) is not None:  # Disabling it needs sudo, at sys/auth.
+        raise ApiError(400, f'cannot unmount "{_path(request)}"')
     await core.unsealed().mounts.disable(_path(request), auth=_is_auth_request(request))
 
 
@@ -140,7 +150,7 @@ ROUTES = (
     Route(
         "sys/mounts/*path",
         {_READ: _read, _UPDATE: _enable, _DELETE: _disable},
-        "Mount a secrets engine, read its entry, or remove it with its data.",
+        "Mount a secrets engine, read its entry, or remove it with its data. auth/PATH reads that of an auth method.",
         parameters=_MOUNT,
     ),
     Route("sys/auth", {_READ: _list}, "List the auth methods."),

@@ -9,12 +9,15 @@ from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import lockout
+from holdfast.auth.registry import AUTH
 from holdfast.core.core import HoldfastCore
+from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.mounts.entry import AUTH_PATH, PROTECTED, MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.request import Request
 from holdfast.core.router import Route
-from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
+from holdfast.core.upgrade_guard import ROLES_AND_MOVES_FORMAT, SAFEGUARDS_FORMAT, require_format
+from holdfast.engines.registry import ENGINES
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Operation, Response
@@ -26,6 +29,11 @@ _LISTS = {
     "passthrough_request_headers": "Stored and shown, but has no effect.",
     "allowed_response_headers": "Stored and shown, but has no effect.",
 }
+_UPGRADING = (
+    "Upgrading mount from version 1 to version 2. "
+    "This mount will be unavailable for a brief period and will resume service shortly."
+)
+_UPGRADED = "Upgraded mount from version 1 to version 2. Policies now need data/ or metadata/ after the mount's path."
 
 
 def _mount(core: HoldfastCore, request: Request, missing: str) -> Mount:
@@ -50,13 +58,13 @@ async def _read(core: HoldfastCore, request: Request) -> Response:
             "default_lease_ttl": int(mount.limits.default),
             "description": entry.description,
             "max_lease_ttl": int(mount.limits.longest),
-            **({"options": entry.options} if entry.options else {}),
+            **({"options": entry.shown_options} if entry.shown_options else {}),
         },
         top_level=True,
     )
 
 
-async def _tune(core: HoldfastCore, request: Request) -> None:
+async def _tune(core: HoldfastCore, request: Request) -> Response | None:
     entry, data = _mount(core, request, 'tune of path "{}" failed: no mount entry found').entry, request.data
     if entry.prefix in PROTECTED:
         for item in _TUNE:
@@ -65,19 +73,37 @@ async def _tune(core: HoldfastCore, request: Request) -> None:
     if entry.table == "auth":
         require_format(core.cluster, SAFEGUARDS_FORMAT, "tuning an auth method")
     options = fields.pairs(data, "options")
-    version = (entry.options or {}).get("version", "1")
-    if options is not None and options.get("version", version) != version:
-        raise ApiError(400, "the version of a kv mount cannot be changed; enable a new mount and copy the secrets over")
+    kind, state = ENGINES.get(entry.type) or AUTH.get(entry.type), core.unsealed()
+    upgrades = False
 
     def change(entry: MountEntry) -> MountEntry:
-        return replace(
-            entry,
-            description=fields.string(data, "description", entry.description),
-            options=_merged(entry.options, options) if options is not None else entry.options,
-            config=config_of(entry, data),
+        nonlocal upgrades
+        entry = replace(
+            entry, description=fields.string(data, "description", entry.description), config=config_of(entry, data)
         )
+        if options is None:
+            return entry
+        merged = _merged(entry.shown_options, options)
+        if (kind is not None and kind.needs_upgrade(entry.shown_options or {}, options)) or entry.next_options:
+            require_format(core.cluster, ROLES_AND_MOVES_FORMAT, "upgrading a mount")
+            state.upgrades.failures.pop(entry.accessor, None)
+            upgrades = True
+            return replace(entry, next_options=merged)
+        return replace(entry, options=merged)
 
-    await core.unsealed().mounts.change(entry, change)
+    await state.mounts.change(entry, change)
+    return await _upgrade(state, entry.accessor) if upgrades else None
+
+
+async def _upgrade(state: UnsealedState, accessor: str) -> Response:
+    """Start the upgrade of a mount, and report how far it got in a few seconds. Raises ApiError 400 if it failed."""
+    await state.in_background(state.upgrades.finish)
+    if reason := state.upgrades.failures.get(accessor):
+        raise ApiError(400, f"the mount could not be upgraded, and keeps its version and data: {reason}")
+    mount = state.mounts.by_accessor(accessor)
+    if mount is None or mount.entry.next_options:
+        return Response(warnings=[_UPGRADING])
+    return Response(warnings=[_UPGRADED])
 
 
 def _merged(options: Mapping[str, str] | None, changes: Mapping[str, str]) -> dict[str, str]:
@@ -148,7 +174,7 @@ _TUNE = (
     Parameter("max_lease_ttl", "duration", "Maximum time to live of leases and tokens."),
     Parameter("listing_visibility", help="hidden or unauth."),
     *(Parameter(name, "[]string", text) for name, text in _LISTS.items()),
-    Parameter("options", "map", "Options of the engine; the version of kv cannot be changed."),
+    Parameter("options", "map", "Options of the engine; version 2 upgrades a kv mount."),
     Parameter("token_type", help="For auth methods: service or default-service."),
     Parameter(
         lockout.LOCKOUT_CONFIG_FIELD,

@@ -229,7 +229,7 @@ def _list_keys(client: Client, printer: Printer, place: KvPath) -> None:
 def enable_versioning(client: Client, mount: str) -> None:
     """Upgrade the KV engine at MOUNT to version 2."""
     mount = f"{mount.strip('/')}/"
-    client.put(f"sys/mounts/{mount}tune", {"options": {"version": "2"}})
+    warn(client.put(f"sys/mounts/{mount}tune", {"options": {"version": "2"}}))
     click.echo(f"Success! Tuned the secrets engine at: {mount}")
 
 

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -15,6 +16,7 @@ from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import go_text, show, table
 from holdfast.cli.responses import warn
 
+_POLL_INTERVAL_S = 1.0
 Column = tuple[str, Callable[[dict[str, Any]], Any]]
 _DETAILS: tuple[Column, ...] = (
     ("Replication", lambda mount: "local" if mount.get("local") else "replicated"),
@@ -62,7 +64,7 @@ _TOKEN_TYPE = click.option(
 
 @click.group(cls=Group, short_help="Manage secrets engines.")
 def secrets() -> None:
-    """Enable, disable and list secrets engines."""
+    """Enable, tune, move, disable and list secrets engines."""
 
 
 def _settings(command: Callable[..., Any]) -> Callable[..., Any]:
@@ -109,8 +111,29 @@ def enable(client: Client, engine: str, path: str | None, local: bool, **setting
 def tune(client: Client, path: str, **settings: Any) -> None:
     """Change the settings of the engine at PATH."""
     path = f"{path.strip('/')}/"
-    client.send("POST", f"sys/mounts/{path}tune", _body(settings))
+    warn(client.send("POST", f"sys/mounts/{path}tune", _body(settings)))
     click.echo(f"Success! Tuned the secrets engine at: {path}")
+
+
+@secrets.command("move", short_help="Move an engine to another path.")
+@click.argument("source")
+@click.argument("destination")
+@client_command
+def move(client: Client, source: str, destination: str) -> None:
+    """Move the engine at SOURCE to DESTINATION, with its secrets. Policies are not changed."""
+    _move(client, "secrets engine", f"{source.strip('/')}/", f"{destination.strip('/')}/")
+
+
+def _move(client: Client, kind: str, source: str, destination: str) -> None:
+    """Move a mount, and wait until the server reports the end. Raise ClickException if the move fails."""
+    move_id = client.send("POST", "sys/remount", {"from": source, "to": destination})["data"]["migration_id"]
+    what = f"{kind} {source} to {destination}, with migration ID {move_id}"
+    click.echo(f"Started moving {what}")
+    while (status := client.get(f"sys/remount/status/{move_id}")["data"]["migration_info"]["status"]) == "in-progress":
+        time.sleep(_POLL_INTERVAL_S)
+    if status != "success":
+        raise click.ClickException(f"could not move {what}; the server's log has the reason")
+    click.echo(f"Success! Finished moving {what}")
 
 
 @secrets.command("disable", short_help="Disable an engine and delete its data.")
@@ -134,7 +157,7 @@ def list_engines(client: Client, detailed: bool, form: str) -> None:
 
 @click.group(cls=Group, short_help="Manage auth methods.")
 def auth() -> None:
-    """Enable, tune, disable and list auth methods."""
+    """Enable, tune, move, disable and list auth methods."""
 
 
 @auth.command("enable", short_help="Enable an auth method.")
@@ -178,6 +201,19 @@ def tune_method(client: Client, path: str, **settings: Any) -> None:
     # Use the same path as bao. sys/auth/…/tune needs sudo, so policies are written for this one.
     warn(client.send("POST", f"sys/mounts/auth/{path}tune", body))
     click.echo(f"Success! Tuned the auth method at: {path}")
+
+
+@auth.command("move", short_help="Move an auth method to another path.")
+@click.argument("source")
+@click.argument("destination")
+@client_command
+def move_method(client: Client, source: str, destination: str) -> None:
+    """Move the auth method at SOURCE to DESTINATION, with its roles or users, and revoke its tokens.
+
+    The paths may start with auth/.
+    """
+    source, destination = (f"auth/{path.strip('/').removeprefix('auth/')}/" for path in (source, destination))
+    _move(client, "auth method", source, destination)
 
 
 @auth.command("disable", short_help="Disable an auth method and revoke its tokens.")

@@ -45,7 +45,7 @@ def _given(text: str) -> str:
 @click.option(
     "--use-limit", "num_uses", type=click.IntRange(min=0), help="The number of requests that the token allows."
 )
-@click.option("--role", default="", metavar="NAME")
+@click.option("--role", default="", metavar="NAME", help="The token role that sets its policies and limits.")
 @click.option("--type", type=click.Choice(["service", "batch"]))
 @click.option("--metadata", "meta", multiple=True, metavar="KEY=VALUE", help="A metadata entry; repeatable.")
 @click.option("--policy", "policies", multiple=True, metavar="NAME", help="A policy for the token; repeatable.")
@@ -98,7 +98,11 @@ def renew(client: Client, printer: Printer, token: str, accessor: bool, incremen
 @_TOKEN
 @_ACCESSOR
 @click.option("--self", "own", is_flag=True, help="Revoke the current token.")
-@click.option("--mode", type=click.Choice(["orphan"]), help="With orphan, the token's children stay valid.")
+@click.option(
+    "--mode",
+    type=click.Choice(["orphan", "path"]),
+    help="With orphan, the token's children stay valid. With path, TOKEN is a path, and all tokens issued there are revoked.",
+)
 @client_command
 def revoke(client: Client, token: str, accessor: bool, own: bool, mode: str | None) -> None:
     """Revoke a token and its children."""
@@ -106,6 +110,10 @@ def revoke(client: Client, token: str, accessor: bool, own: bool, mode: str | No
         if token or accessor or mode:
             raise click.UsageError("-self cannot be combined with a TOKEN, -accessor or -mode")
         client.put("auth/token/revoke-self")
+    elif mode == "path":
+        if accessor:
+            raise click.UsageError("-mode=path cannot be combined with -accessor")
+        client.put(f"sys/leases/revoke-prefix/{_needed(token).strip('/')}")
     elif accessor:
         client.put("auth/token/revoke-accessor", {"accessor": _needed(token)})
     else:

@@ -19,8 +19,9 @@ SAFEGUARDS_FORMAT: Final = (
 ROLES_AND_MOVES_FORMAT: Final = 4  # The first format with token roles, moves of mounts and upgrades of KV mounts.
 # A marker that is stored when an auth method is configured. It is a key because a snapshot reveals keys but not values.
 FORMAT_MARKER_KEY = "core/format"
+MOVING_PREFIX = "core/moving/"  # Followed by the ID of a move of a mount whose old tokens are still being revoked.
 # For each format, the prefixes of the storage keys that exist only if its features are in use.
-_PREFIXES = {SAFEGUARDS_FORMAT: (FORMAT_MARKER_KEY, "audit/"), ROLES_AND_MOVES_FORMAT: (ROLE_PREFIX,)}
+_PREFIXES = {SAFEGUARDS_FORMAT: (FORMAT_MARKER_KEY, "audit/"), ROLES_AND_MOVES_FORMAT: (ROLE_PREFIX, MOVING_PREFIX)}
 
 
 def later_prefixes(cluster: RaftMembership | None) -> tuple[str, ...]:

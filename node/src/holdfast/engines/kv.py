@@ -4,9 +4,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from datetime import UTC, datetime
 
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
+from holdfast.engines.kv2_model import Config, Metadata
 from holdfast.framework.backend import BackendType
 from holdfast.framework.view import View
 from holdfast.logical.response import ApiError
@@ -33,6 +35,23 @@ class Kv(BackendType):
         if found.get("version", "1") not in ("1", "2"):
             raise ApiError(400, f'invalid version "{found["version"]}" of the kv engine; it must be 1 or 2')
         return found
+
+    @classmethod
+    def needs_upgrade(cls, options: Mapping[str, str], changes: Mapping[str, str]) -> bool:
+        """Return whether `changes` turn version 1 into version 2. Raises ApiError 400 for any other change of version."""
+        version = options.get("version", "1")
+        wanted = cls.parse(cls.kind, changes).get("version", version)
+        if wanted < version:
+            raise ApiError(400, f"cannot downgrade mount from version {version}")
+        return wanted != version
+
+    @classmethod
+    def upgraded(cls, key: str, value: bytes) -> dict[str, bytes]:
+        """Return the storage entries of KV version 2 in which the secret `key` has `value` as its first version."""
+        now = datetime.now(UTC)
+        metadata = Metadata.new(now)
+        metadata.oldest_version, _ = metadata.add_version(Config(), now)
+        return {f"metadata/{key}": metadata.to_bytes(), f"versions/{key}/1": value}
 
     @classmethod
     def open(cls, options: Mapping[str, str], view: View, limits: TtlLimits) -> BackendType:

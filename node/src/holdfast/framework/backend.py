@@ -9,7 +9,7 @@ from typing import ClassVar
 from holdfast.framework.routes import MountRequest, Routes
 from holdfast.framework.view import View
 from holdfast.logical.ignored import warn
-from holdfast.logical.response import Response, unsupported_operation, unsupported_path
+from holdfast.logical.response import ApiError, Response, unsupported_operation, unsupported_path
 from holdfast.logical.ttl import TtlLimits
 
 
@@ -44,6 +44,22 @@ class BackendType:
         """Create the backend for a mount with these options."""
         return cls(view, limits)
 
+    @classmethod
+    def needs_upgrade(cls, options: Mapping[str, str], changes: Mapping[str, str]) -> bool:
+        """Return whether a mount's data must be converted with `upgraded` before `changes` to its `options` apply.
+
+        Raises ApiError 400 if the changes are not possible.
+        """
+        version = options.get("version", "1")
+        if changes.get("version", version) != version:
+            raise ApiError(400, f"a mount of {cls.kind} has no other versions; leave options.version out")
+        return False
+
+    @classmethod
+    def upgraded(cls, key: str, value: bytes) -> dict[str, bytes]:
+        """Return the storage entries that replace one of a mount's entries in an upgrade."""
+        return {key: value}
+
     async def periodic(self) -> None:
         """Do the periodic clean-up of this secrets engine or auth method. Raises StorageError.
 
@@ -68,3 +84,17 @@ class BackendType:
     def unknown(self, request: MountRequest) -> Response | None:
         """Handle a request whose path matches no route. By default this raises ApiError 404."""
         raise unsupported_path()
+
+
+class Upgrading(BackendType):
+    """The backend of a mount while its data is being upgraded. It refuses all requests."""
+
+    routes = Routes()
+
+    async def handle(self, request: MountRequest) -> Response | None:
+        """Raise ApiError 400 with OpenBao's message, which clients look for to decide whether to retry."""
+        raise ApiError(
+            400,
+            "Upgrading from non-versioned to versioned data. "
+            "This backend will be unavailable for a brief period and will resume service shortly.",
+        )

@@ -40,7 +40,8 @@ async def test_logins_respond_as_recorded(dev: Any, scenario: str, monkeypatch: 
         for name, place in options.get("keep", {}).items():
             known[name] = answer[place.split(".")[0]][place.split(".")[1]]
         if options.get("settle"):
-            await dev.core.unsealed().mounts.finish()
+            await dev.core.unsealed().moves.finish()
+            await dev.core.unsealed().upgrades.finish()
         if "ours" in options:
             status, text = options["ours"]
             answer, expected = (answer.get("errors") or answer["warnings"])[0] if answer else "", text

@@ -48,3 +48,22 @@ async def test_features_that_an_earlier_version_would_not_enforce_are_refused(
     leader.cluster.format = 3
     await leader.done("POST", path, body, wrap=wrap)
     assert bool(await leader.stored(FORMAT_MARKER_KEY)) is ("/auth/" in path)
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("auth/token/roles/a", {}),
+        ("sys/remount", {"from": "kv", "to": "new"}),
+        ("sys/mounts/kv/tune", {"options": {"version": "2"}}),
+    ],
+)
+async def test_features_of_format_4_are_refused_in_format_3(leader: Any, path: str, body: Any) -> None:
+    leader.cluster.format = 3
+    await leader.done("POST", "sys/mounts/kv", {"type": "kv"})
+    before = await leader.stored()
+    status, answer = await leader.call("POST", path, body)
+    assert (status, "finish-upgrade" in answer["errors"][0]) == (400, True)
+    assert await leader.stored() == before
+    leader.cluster.format = 4
+    await leader.done("POST", path, body)

@@ -291,15 +291,17 @@ async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monk
         assert list(found.spool.iterdir()) == []
 
 
-@pytest.mark.parametrize("key", ["audit/1/salt", FORMAT_MARKER_KEY])
+@pytest.mark.parametrize(
+    ("key", "since"), [("audit/1/salt", 3), (FORMAT_MARKER_KEY, 3), ("sys/token/roles/a", 4), ("core/moving/1", 4)]
+)
 async def test_safeguards_are_not_restored_before_the_upgrade_is_finished(
-    setup: Any, key: str, monkeypatch: Any
+    setup: Any, key: str, since: int, monkeypatch: Any
 ) -> None:
     """A leader that runs the earlier version would not enforce them."""
     async with setup() as found:
         monkeypatch.setitem(globals(), "ENTRIES", sorted([*ENTRIES, (key, b"x")]))
         data = await download(found)
-        for written, status in ((2, 400), (3, 204)):
+        for written, status in ((since - 1, 400), (since, 204)):
             assert found.cluster.restored == []
             found.running.core.cluster = SimpleNamespace(format=written)
             assert (await found.connection.ask("POST", PATH + "-force", data)).status == status

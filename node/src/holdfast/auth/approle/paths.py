@@ -236,7 +236,7 @@ class AppRole(AuthMethod):
 
     async def _find_by_secret_id(self, request: AuthRequest) -> SecretId | None:
         secret_id = _required(request, "secret_id")
-        return await self._store.secret_id(await self._role(request, 400), secret_id)
+        return await self._store.secret_id(await self._role(request, 404), secret_id)
 
     async def _lookup(self, request: AuthRequest) -> Response | None:
         secret = await self._find_by_secret_id(request)
@@ -248,10 +248,10 @@ class AppRole(AuthMethod):
 
     async def _find_by_accessor(self, request: AuthRequest) -> SecretId:
         accessor = _required(request, "secret_id_accessor")
-        secret = await self._store.secret_id_behind(await self._role(request, 400), accessor)
+        secret = await self._store.secret_id_behind(await self._role(request, 404), accessor)
         if secret is None:
             text = f'failed to find accessor entry for secret_id_accessor: "{accessor}"'
-            raise ApiError(404, data={"error": text}) if request.path.endswith("/lookup") else ApiError(400, text)
+            raise ApiError(404, data={"error": text}) if request.path.endswith("/lookup") else ApiError(404, text)
         return secret
 
     async def _lookup_accessor(self, request: AuthRequest) -> Response:

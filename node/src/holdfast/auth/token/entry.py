@@ -12,6 +12,7 @@ from typing import Any
 
 ALPHABET = string.ascii_letters + string.digits
 WRAPPING = "response-wrapping"  # The only policy of a wrapping token.
+ROOT_TOKEN_PATH = "auth/token/root"  # noqa: S105  # The path of initial and generated root tokens, which have no lease.
 _FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
 _BOUND_CIDRS_FORMAT = (
     3  # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
@@ -131,4 +132,4 @@ def auth_body(token: str, entry: TokenEntry) -> dict[str, Any]:
 
 def root_entry() -> TokenEntry:
     """Return the entry for a new root token, which has no parent and never expires."""
-    return TokenEntry(random_text(), "", ["root"], "auth/token/root", "root", time.time())
+    return TokenEntry(random_text(), "", ["root"], ROOT_TOKEN_PATH, "root", time.time())

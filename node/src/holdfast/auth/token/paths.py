@@ -9,7 +9,7 @@ from typing import Any
 
 from holdfast.auth.records import Record, encode, load
 from holdfast.auth.token import roles
-from holdfast.auth.token.entry import WRAPPING, Client, TokenEntry, auth_body, random_text
+from holdfast.auth.token.entry import ROOT_TOKEN_PATH, WRAPPING, Client, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
 from holdfast.auth.types import AuthRequest, TokenLifetime
 from holdfast.eventloop.keyed_lock import KeyedLock
@@ -23,7 +23,6 @@ from holdfast.logical.response import ApiError, Response, wrapped
 from holdfast.logical.ttl import TtlLimits, time_to_live
 
 _MOUNT = "auth/token/"
-_ROOT_TOKEN_PATH = _MOUNT + "root"  # The path of the initial root token, which has no lease.
 _TOKEN = Parameter("token", help="The token.")
 _UNUSED = Parameter("token", help="Ignored.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
@@ -224,7 +223,7 @@ class TokenPaths(BackendType):
         known = await self._tokens.find(salted)
         if known is None:
             raise ApiError(403, "bad token")
-        if known.path == _ROOT_TOKEN_PATH:
+        if known.path == ROOT_TOKEN_PATH:
             raise ApiError(400, "invalid lease ID")
         if not known.renewable:
             raise ApiError(400, "lease is not renewable")
@@ -455,7 +454,7 @@ def _about(token: str, entry: TokenEntry) -> dict[str, Any]:
         "ttl": entry.remaining(),
         "type": "service",
     }
-    if entry.path != _ROOT_TOKEN_PATH:
+    if entry.path != ROOT_TOKEN_PATH:
         data["issue_time"] = fields.format_time(entry.creation_time)
         data["renewable"] = entry.renewable
     if entry.last_renewal is not None:

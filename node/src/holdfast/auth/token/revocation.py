@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from typing import NamedTuple, Protocol
 
-from holdfast.auth.token.entry import TokenEntry
+from holdfast.auth.token.entry import ROOT_TOKEN_PATH, TokenEntry
 from holdfast.auth.token.expiry import ExpiryQueue, WallClock
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, RELEASING, REVOKED, TokenRecords, link, parsed
 from holdfast.eventloop.time_slice import TimeSlicer, free_in_slices
@@ -112,17 +112,35 @@ class Revocations:
         def issued(entry: TokenEntry) -> bool:
             return entry.path.startswith(prefix) and entry.issued_by(accessor)
 
+        async for batch in self._batches(issued):
+            if await self._mounts.exists(accessor):  # A restore has brought the mount back.
+                return
+            await self._remove_where(batch, issued)
+
+    async def revoke_below(self, prefix: str, accessor: str = "") -> None:
+        """Delete the tokens that were issued at or below the path `prefix`, which ends in "/", and their descendants.
+
+        With `accessor`, delete only those from that mount. Root tokens from initialisation or key holders are kept.
+        """
+
+        def issued(entry: TokenEntry) -> bool:
+            below = f"{entry.path}/".startswith(prefix) and entry.path != ROOT_TOKEN_PATH
+            return below and (not accessor or entry.issued_by(accessor))
+
+        async for batch in self._batches(issued):
+            await self._remove_where(batch, issued)
+
+    async def _batches(self, wanted: Callable[[TokenEntry], bool]) -> AsyncIterator[list[_Token]]:
+        """Yield all tokens for whose entry `wanted` returns True, in batches."""
         batch: list[_Token] = []
         async for token in self._all():
-            if issued(token.entry):
+            if wanted(token.entry):
                 batch.append(token)
             if len(batch) >= _BATCH:
-                if await self._mounts.exists(accessor):  # A restore has brought the mount back.
-                    return
-                await self._remove_where(batch, issued)
+                yield batch
                 batch = []
-        if not await self._mounts.exists(accessor):
-            await self._remove_where(batch, issued)
+        if batch:
+            yield batch
 
     async def sweep(self) -> None:
         """Delete tokens as they expire, and finish interrupted revocations.

@@ -29,7 +29,9 @@ from holdfast.core.lifecycle.leader_record import announce
 from holdfast.core.login.issuer import TokenIssuer
 from holdfast.core.login.lockout import LockedUsers
 from holdfast.core.mounts.entry import MountEntry, read_tables
+from holdfast.core.mounts.moves import MountMoves
 from holdfast.core.mounts.table import MountTable
+from holdfast.core.mounts.upgrades import MountUpgrades
 from holdfast.core.paths import Paths
 from holdfast.core.policy.store import PolicyStore
 from holdfast.core.seal import rekey_response
@@ -66,6 +68,7 @@ from holdfast.storage.types import (
 
 CLUSTER_INFO_KEY = "core/cluster/local/info"
 _RETRY_DELAY_S = 10.0  # Seconds before a background task is retried after a storage error.
+_BACKGROUND_WAIT_S = 5.0  # Seconds that a request waits for the background task that it has started.
 _PERIODIC_INTERVAL_S = 300.0  # Seconds between runs of the mounts' periodic work.
 
 
@@ -134,9 +137,11 @@ class UnsealedState:
         self.barrier = Barrier(storage)
         self.policies = PolicyStore(self.barrier, paths, cluster)
         self.mounts = MountTable(
-            self.barrier, self._retire, limits or TtlLimits(), lambda: self._spawn(self._unmount), self._token_paths
+            self.barrier, self._retire, limits or TtlLimits(), self._interrupted, self._token_paths
         )
         self.tokens = TokenStore(self.barrier, self.mounts)
+        self.moves = MountMoves(self.barrier, self.mounts, self.tokens.revocations.revoke_below, self._interrupted)
+        self.upgrades = MountUpgrades(self.barrier, self.mounts, logger)
         self.logins = TokenIssuer(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or LockoutConfig()))
         self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
         self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
@@ -168,14 +173,23 @@ class UnsealedState:
         await asyncio.sleep(_RETRY_DELAY_S)  # Let a new leader do its more urgent work first.
         while True:
             await self.mounts.periodic()
+            await self.moves.periodic()
             await self.logins.periodic()
             await rekey_response.remove_expired(self._storage)
             await asyncio.sleep(_PERIODIC_INTERVAL_S)
 
-    async def _unmount(self) -> None:
-        """Wait briefly, and then finish deleting the data of mounts whose disabling was interrupted."""
+    def _interrupted(self) -> None:
+        self._spawn(self._finish_later)
+
+    async def _finish_later(self) -> None:
+        """Wait briefly, and then finish disabling or moving the mounts whose requests were interrupted."""
         await asyncio.sleep(_RETRY_DELAY_S)
+        await self.moves.finish()
         await self.mounts.finish()
+
+    async def in_background(self, job: Callable[[], Awaitable[None]]) -> None:
+        """Run `job` as a background task of the leader, and wait a few seconds at most for its end."""
+        await asyncio.wait([self._spawn(job)], timeout=_BACKGROUND_WAIT_S)
 
     async def seal_config(self) -> SealConfig | None:
         """Return the stored seal configuration, or None."""
@@ -313,7 +327,7 @@ class UnsealedState:
 
     def start(self) -> None:
         """Start the leader's background tasks, such as autopilot, key and CA rotation, token expiry and unfinished
-        unmounts.
+        changes to mounts.
         """
         self.stop()
         contents = self._contents
@@ -331,6 +345,8 @@ class UnsealedState:
         self._spawn(self.tokens.revocations.sweep)
         self._spawn(self._check_policies)
         self._spawn(self.mounts.finish)
+        self._spawn(self.moves.finish)
+        self._spawn(self.upgrades.finish)
         self._spawn(self._tend)
         if self.ca is not None and self.ca != contents.ca:
             self._spawn(partial(self._store_ca, self.ca, contents.ca_version))
@@ -356,7 +372,7 @@ class UnsealedState:
     async def _store_ca(self, ca: ClusterCa, before: Version) -> None:
         await self.barrier.transaction({RAFT_TLS_KEY: before}, {RAFT_TLS_KEY: ca.to_bytes()})
 
-    def _spawn(self, job: Callable[[], Awaitable[None]]) -> None:
+    def _spawn(self, job: Callable[[], Awaitable[None]]) -> asyncio.Task[None]:
         async def run() -> None:
             told = ""
             while True:
@@ -375,6 +391,7 @@ class UnsealedState:
         task = asyncio.get_running_loop().create_task(run())
         self._tasks.add(task)
         task.add_done_callback(self._finished)
+        return task
 
     def _finished(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)

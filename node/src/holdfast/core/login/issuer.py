@@ -14,6 +14,7 @@ from holdfast.auth.token.entry import WRAPPING, TokenEntry, auth_body, random_te
 from holdfast.auth.token.store import TokenStore
 from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, LoginResponse, TokenLifetime, WrongCredentials
 from holdfast.core.login.lockout import LockedUsers, identifier
+from holdfast.core.mounts.inflight import logins_at
 from holdfast.core.mounts.table import Mount, MountTable
 from holdfast.logical.response import ApiError, Response, StandbyError, client_gone, denied
 from holdfast.logical.ttl import TtlLimits, time_to_live
@@ -55,6 +56,14 @@ class TokenIssuer:
 
         Raises ApiError.
         """
+        owner = logins_at(mount.entry.prefix, mount.entry.accessor)  # A move waits for these before it revokes tokens.
+        self._mounts.running.begin(owner)
+        try:
+            return await self._login(mount, method, request)
+        finally:
+            self._mounts.running.end(owner)
+
+    async def _login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Response | None:
         alias = (claimed := method.alias(request)) and identifier(claimed)
         await self._check(mount, alias)
         # Check the lockout again afterwards, so that parallel guesses get no more attempts than sequential ones.

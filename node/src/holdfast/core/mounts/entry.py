@@ -47,6 +47,7 @@ _KNOWN_FIELDS = frozenset(
         "local",
         "seal_wrap",
         "namespace_id",
+        "next_options",
     )
 )  # The known fields of a stored entry.
 
@@ -55,7 +56,8 @@ _KNOWN_FIELDS = frozenset(
 class MountEntry:
     """The settings of one mount.
 
-    `path` ends in "/". `config` holds TTLs in whole seconds, and strings as the API shows them.
+    `path` ends in "/". `config` holds TTLs in whole seconds, and strings as the API shows them. `next_options` is set
+    while the mount's data is being upgraded, and then replaces `options`.
     """
 
     path: str
@@ -68,6 +70,7 @@ class MountEntry:
     local: bool = False
     seal_wrap: bool = False
     table: str = "mounts"
+    next_options: dict[str, str] | None = None
     # Unknown fields written by a later version. They are preserved.
     more: dict[str, Any] = field(default_factory=dict, repr=False)
 
@@ -90,6 +93,11 @@ class MountEntry:
     def data(self) -> str:
         """Return the prefix of the storage keys that hold this mount's data."""
         return f"{AUTH_DATA_PREFIX if self.table == 'auth' else DATA_PREFIX}{self.uuid}/"
+
+    @property
+    def shown_options(self) -> dict[str, str] | None:
+        """Return the options that clients see. During an upgrade, these are already the new ones."""
+        return self.next_options or self.options
 
     def to_bytes(self) -> bytes:
         """Serialise the entry in OpenBao's storage format, which has durations in nanoseconds."""
@@ -115,6 +123,7 @@ class MountEntry:
                 "local": self.local,
                 "seal_wrap": self.seal_wrap,
                 "namespace_id": "root",
+                **({"next_options": self.next_options} if self.next_options else {}),
             }
         ).encode()
 
@@ -147,6 +156,7 @@ class MountEntry:
                 stored.get("local", False),
                 stored.get("seal_wrap", False),
                 stored.get("table", "mounts"),
+                stored.get("next_options"),
                 {name: value for name, value in stored.items() if name not in _KNOWN_FIELDS},
             )
         except (ValueError, LookupError, TypeError, AttributeError):
@@ -164,7 +174,7 @@ class MountEntry:
             "description": self.description,
             "external_entropy_access": False,
             "local": self.local,
-            "options": self.options,
+            "options": self.shown_options,
             "plugin_version": "",
             "running_plugin_version": _VERSION,
             "running_sha256": "",

@@ -8,8 +8,16 @@ import asyncio
 _MAX_RECENT_OWNERS = 10_000  # Number of recent writers to remember.
 
 
+def logins_at(prefix: str, accessor: str) -> str:
+    """Return the owner under which the logins to the mount `accessor` at the path `prefix` are counted."""
+    return f"{accessor} {prefix}"
+
+
 class InflightWrites:
-    """Counts of the writes in progress for each owner. An owner is a mount's UUID or the ID of a token's cubbyhole."""
+    """Counts of the writes in progress for each owner.
+
+    An owner is a mount's UUID, the ID of a token's cubbyhole, or a result of `logins_at`.
+    """
 
     def __init__(self) -> None:
         self._counts: dict[str, int] = {}

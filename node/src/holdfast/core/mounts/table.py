@@ -25,7 +25,7 @@ from holdfast.core.mounts.entry import (
 from holdfast.core.mounts.inflight import InflightWrites
 from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY, SAFEGUARDS_FORMAT
 from holdfast.engines.registry import ENGINES
-from holdfast.framework.backend import BackendType
+from holdfast.framework.backend import BackendType, Upgrading
 from holdfast.framework.routes import NO_PARAMS, MountRoute
 from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
@@ -74,7 +74,8 @@ class MountTable:
     """The in-memory table of all secrets engines and auth methods. Call `adopt` before use.
 
     Writes go through the leader's barrier. `changes` counts this process's writes to the table, so that a reader can
-    detect that its copy is stale.
+    detect that its copy is stale. Hold `lock` while changing an entry. `copies` has the UUIDs of data that an upgrade is
+    writing, which must not be deleted although it is marked as that of a disabled mount.
     """
 
     def __init__(
@@ -96,7 +97,8 @@ class MountTable:
         self._tokens = tokens
         self._barrier = barrier
         self._retire = retire
-        self._lock = asyncio.Lock()
+        self.lock = asyncio.Lock()
+        self.copies: set[str] = set()
         self.mounts = Table()
         self.auth = Table()
         self.changes = 0
@@ -112,13 +114,42 @@ class MountTable:
     async def exists(self, accessor: str) -> bool:
         """Return whether the mount with this accessor is stored. The table in memory may be out of date on a standby."""
         keys = self._keys
-        if accessor not in keys:
-            entries = [mount.entry for mount in self.all()]
-            if not any(entry.accessor == accessor for entry in entries):
-                entries = [entry for table in await read_tables(self._barrier) for entry in table]
-            keys[accessor] = next((entry.key for entry in entries if entry.accessor == accessor), None)
-        key = keys[accessor]
-        return key is not None and await self._barrier.stored(key) is not None
+        if accessor not in keys and (mount := self.by_accessor(accessor)) is not None:
+            keys[accessor] = mount.entry.key
+        key = keys.get(accessor, "")
+        if key is None:
+            return False
+        if key and await self._barrier.stored(key) is not None:
+            return True
+        entry = await self._stored_entry(accessor)  # The mount may be new, or an upgrade may have changed its key.
+        keys[accessor] = None if entry is None else entry.key
+        return entry is not None
+
+    def by_accessor(self, accessor: str) -> Mount | None:
+        """Return the running mount with this accessor, or None."""
+        return next((mount for mount in self.all() if mount.entry.accessor == accessor), None)
+
+    async def _stored_entry(self, accessor: str) -> MountEntry | None:
+        tables = await read_tables(self._barrier)
+        return next((entry for table in tables for entry in table if entry.accessor == accessor), None)
+
+    async def refresh(self, accessor: str) -> MountEntry | None:
+        """Make the running mount with this accessor match its stored entry, and return that entry or None.
+
+        The caller must hold `lock`.
+        """
+        self.changes += 1
+        while True:
+            table = self.mounts  # This object is replaced whenever the state is reloaded.
+            entry = await self._stored_entry(accessor)
+            if self.mounts is table:
+                break
+        self._keys.pop(accessor, None)
+        if (mount := self.by_accessor(accessor)) is not None:
+            del self._table_of(mount.entry)[mount.entry.path]
+        if entry is not None:
+            self._table_of(entry)[entry.path] = self._run(entry)
+        return entry
 
     def _build_table(self, entries: Iterable[MountEntry]) -> Table:
         table = Table()
@@ -148,6 +179,8 @@ class MountTable:
         view = self._barrier.view(entry.data)
         if entry.prefix == AUTH_PATH + "token/":
             mount.engine = self._tokens(mount.limits)
+        elif entry.next_options:
+            mount.engine = Upgrading(view, mount.limits)
         elif (kind := (AUTH if entry.table == "auth" else ENGINES).get(entry.type)) is not None:
             mount.engine = kind.open(entry.options or {}, view, mount.limits)
         return mount
@@ -214,15 +247,20 @@ class MountTable:
         await self.running.over(owner)
         return True
 
+    def conflict(self, entry: MountEntry) -> MountEntry | None:
+        """Return the entry of a mount at, above or below the path of `entry`, or None if that path is free."""
+        for path, mount in self._table_of(entry).items():
+            if path.startswith(entry.path) or entry.path.startswith(path):
+                return mount.entry
+        return None
+
     async def enable(self, entry: MountEntry) -> None:
         """Add a mount. Raises ApiError 400 if the path is invalid or already in use."""
         check_path(entry)
-        async with self._lock:
+        async with self.lock:
             await self.convert()
-            table = self._table_of(entry)
-            for path in table:
-                if path.startswith(entry.path) or entry.path.startswith(path):
-                    raise ApiError(400, f"path is already in use at {path}")
+            if (other := self.conflict(entry)) is not None:
+                raise ApiError(400, f"path is already in use at {other.path}")
             version = await self._barrier.transaction(
                 {entry.key: ABSENT, **await self._mark_format(entry)}, {entry.key: entry.to_bytes()}
             )
@@ -234,7 +272,7 @@ class MountTable:
 
         Raises ApiError 409 if that mount has been disabled or replaced. Errors from `change` propagate.
         """
-        async with self._lock:
+        async with self.lock:
             await self.convert()
             mount, item = self.now(before), await self._barrier.get(before.key)
             if mount is None or item is None:
@@ -246,8 +284,11 @@ class MountTable:
                 await self._still_current(entry.key, version)
                 and (mount := self._table_of(entry).get(entry.path)) is not None
             ):
-                mount.entry = entry
-                self._lease(mount)
+                if entry.next_options:  # From now on, the mount refuses requests.
+                    self._table_of(entry)[entry.path] = self._run(entry)
+                else:
+                    mount.entry = entry
+                    self._lease(mount)
 
     @frees_space
     async def disable(self, path: str, *, auth: bool = False) -> None:
@@ -257,12 +298,12 @@ class MountTable:
         """
         if path in (PROTECTED_AUTH if auth else PROTECTED):
             raise ApiError(400, f'cannot unmount "{path}"')
-        async with self._lock:
+        async with self.lock:
             await self.convert()
             mount = (self.auth if auth else self.mounts).get(path)
             if mount is not None:
                 entry = mount.entry
-                await self._disable_duplicates(entry)
+                await self.disable_duplicates(entry)
                 mark = UNMOUNTED_PREFIX + entry.uuid
                 version = await self._barrier.transaction({}, {mark: entry.to_bytes()}, (entry.key,))
                 if await self._still_current(mark, version):
@@ -278,7 +319,7 @@ class MountTable:
             self._interrupted()
             raise
 
-    async def _disable_duplicates(self, entry: MountEntry) -> None:
+    async def disable_duplicates(self, entry: MountEntry) -> None:
         """Disable other stored entries for the same path, which would otherwise take over from `entry`.
 
         Version 0.2.0 could create such duplicates on database storage.
@@ -328,7 +369,7 @@ class MountTable:
         if item is None:
             return
         entry, version = MountEntry.from_bytes(item.value), item.version
-        if prefix not in ("", entry.prefix) or self.now(entry) is not None:
+        if prefix not in ("", entry.prefix) or self.now(entry) is not None or mount_uuid in self.copies:
             return
         try:
             # Wait for requests already routed to the mount. A login among them may still create a token.
@@ -348,10 +389,10 @@ class MountTable:
         A new leader calls this. Only data that `disable` has marked is deleted. Data that belongs to no known mount is
         kept, because it may come from another version or from other software.
         """
-        async with self._lock:
+        async with self.lock:
             await self.convert()
         for mount_uuid in await self._barrier.list(UNMOUNTED_PREFIX):
-            async with self._lock:
+            async with self.lock:
                 mark = UNMOUNTED_PREFIX + mount_uuid
                 version = await self._barrier.version(mark)
                 if version != ABSENT and any(mount.entry.uuid == mount_uuid for mount in self.all()):
