@@ -47,12 +47,19 @@ def vault(version: str = VERSION) -> str:
 def installed(version: str) -> str:
     """Install Vault from conda-forge if necessary, and return the binary's path. Raise OSError on failure."""
     place = PLACE if version == VERSION else PLACE.with_name(f"vault-{version}")
-    if not (place / "bin" / "vault").exists():
-        command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), f"vault={version}"]
+    return from_conda_forge(place, "vault", f"vault={version}")
+
+
+def from_conda_forge(place: pathlib.Path, program: str, *packages: str) -> str:
+    """Install packages in `place` unless it already has `program`, and return that program's path. Raise OSError on failure."""
+    if not (place / "bin" / program).exists():
+        if not _conda():
+            raise OSError(f"there is no micromamba or conda to install {program}")
+        command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), *packages]
         done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         if done.returncode:
-            raise OSError(f"Vault cannot be installed from conda-forge: {done.stdout.strip()[-500:]}")
-    return str(place / "bin" / "vault")
+            raise OSError(f"{program} cannot be installed from conda-forge: {done.stdout.strip()[-500:]}")
+    return str(place / "bin" / program)
 
 
 def _conda() -> str:

@@ -66,7 +66,7 @@ NAVIGATION = {
         "docs/troubleshooting",
         "docs/remove-cluster",
     ],
-    "Use": ["docs/auth-methods", "docs/audit", "AWX <awx/README>", "Molecule <docs/molecule>"],
+    "Use": ["docs/auth-methods", "docs/audit", "docs/terraform", "AWX <awx/README>", "Molecule <docs/molecule>"],
     "Reference": [
         "docs/variables",
         "Modules and plugins <reference/index>",

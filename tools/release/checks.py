@@ -10,6 +10,7 @@ site        lint the plugin documentation and build the site in build/site/html
 licences    every file declares a licence (REUSE)
 awx         awx/configure.yml with the real awx.awx modules
 clients     hvac's tests (from the checkout in HVAC_SOURCE), community.hashi_vault, vault agent and bao against real servers
+terraform   OpenTofu with the Vault provider, both from conda-forge, manages a cluster
 integration ansible-test integration: the modules against local servers
 live        the modules against the OpenBao or Vault in BAO_BIN, or else against Vault from conda-forge
 units       ansible-test units for the plugins, with the packages in tests/unit/requirements.txt
@@ -54,6 +55,7 @@ sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).return
 SEQUENCES = "tests/playbooks/test_sequences.py"
 BUILDER = "ansible-builder==3.2.0"
 COLLECTIONS = "ansible==12.3.0"  # Includes awx.awx 24.6.1 and community.hashi_vault 7.1.0.
+OPENTOFU = ("opentofu=1.11.5", "terraform-provider-vault=5.9.0")
 HVAC_TESTS = ("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests")  # Required by hvac 2.4.0.
 
 
@@ -189,6 +191,16 @@ def clients() -> bool:
     return run(sys.executable, "-m", "pytest", "-q", "-rfEs", "-n", "2", "--dist", "loadfile", "tests/clients", **found)
 
 
+def terraform() -> bool:
+    """Run the OpenTofu test, or report that it is skipped because OpenTofu cannot be installed."""
+    try:
+        program = live_server.from_conda_forge(PLACE / "opentofu", "tofu", *OPENTOFU)
+    except OSError as exc:
+        print(f"terraform: skipped, {exc}", flush=True)
+        return True
+    return run(sys.executable, "-m", "pytest", "-q", "tests/clients/test_terraform.py", TOFU_BIN=program)
+
+
 def number(version: str) -> tuple[int, ...]:
     """Convert a version string to a tuple that can be compared."""
     return tuple(map(int, version.split(".")))
@@ -262,6 +274,7 @@ GATES: dict[str, t.Callable[[], bool]] = {
     "licences": licences,
     "awx": awx,
     "clients": clients,
+    "terraform": terraform,
     "integration": integration,
     "live": live,
     "units": lambda: ansible_test("units", checkout(), "tests/unit/plugins/", packages=UNIT),

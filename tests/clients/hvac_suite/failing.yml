@@ -16,15 +16,6 @@ the one-time password has the length of Vault's tokens, which OpenBao refuses to
   - TestSystemBackend.test_start_generate_root_with_completion
 it expects a text of an earlier version of requests, and asks no server:
   - IntegrationTest.test_illegal_token
-there are no token roles:
-  - IntegrationTest.test_create_token_w_role
-  - IntegrationTest.test_token_roles
-  - TestToken.test_create_token_w_role
-  - TestToken.test_create_wrapped_token_w_role
-  - TestToken.test_token_roles
-there is no sys/remount:
-  - TestMount.test_secret_backend_manipulation
-  - TestSystemBackend.test_secret_backend_manipulation
 there is no transit engine:
   - IntegrationTest.test_write_with_response
 there are no leases, and no pki engine:

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""OpenTofu with the Vault provider manages a cluster through a standby, as docs/terraform.md describes.
+
+TOFU_BIN names the program in a conda environment that also has the provider. `make gates GATE=terraform` installs both.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import typing as t
+
+import pytest
+
+from tests.client.ways import Cluster
+
+TOFU = os.environ.get("TOFU_BIN", "")
+if not TOFU:
+    pytest.skip("no TOFU_BIN names the program of OpenTofu", allow_module_level=True)
+
+HERE = pathlib.Path(__file__).resolve().parent
+PAGE = HERE.parents[1] / "docs" / "terraform.md"
+Tofu = t.Callable[..., str]
+
+
+@pytest.fixture
+def tofu(three: Cluster, environment: dict[str, str], tmp_path: pathlib.Path) -> Tofu:
+    """Provide a function that runs OpenTofu on the page's example and resources.tf, without the network, and returns its output."""
+    (example,) = re.findall(r"```hcl\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    (tmp_path / "example.tf").write_text(example)
+    shutil.copy(HERE / "resources.tf", tmp_path)
+    mirror = pathlib.Path(TOFU).parents[1] / "plugins"
+    (tmp_path / "tofurc").write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{mirror}" }}\n}}\n')
+    settings = {
+        "CHECKPOINT_DISABLE": "1",
+        "TF_CLI_CONFIG_FILE": str(tmp_path / "tofurc"),
+        "TF_INPUT": "0",
+        "VAULT_ADDR": three.standbys()[0].address,
+        "VAULT_TOKEN": three.token,
+    }
+
+    def run(command: str, *options: str) -> str:
+        done = subprocess.run(
+            [TOFU, command, "-no-color", *options], cwd=tmp_path, env=environment | settings, capture_output=True, text=True, check=False
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    run("init")
+    return run
+
+
+def apply(tofu: Tofu, *options: str) -> dict[str, list[str]]:
+    """Apply the configuration, check that a second plan is empty, and return the actions by resource."""
+    tofu("plan", "-out=plan", *options)
+    planned = json.loads(tofu("show", "-json", "plan"))["resource_changes"]
+    tofu("apply", "plan")
+    tofu("plan", "-detailed-exitcode", *options)
+    return {item["address"]: item["change"]["actions"] for item in planned if item["change"]["actions"] != ["no-op"]}
+
+
+def test_apply_move_upgrade_recreate_and_destroy(three: Cluster, tofu: Tofu) -> None:
+    server = three.leader()
+    before = [set(server.get(path).data) for path in ("sys/mounts", "sys/auth")]
+    documented = set(re.findall(r"`(vault_\w+)`", PAGE.read_text())) - {"vault_version_override"}
+    assert {address.partition(".")[0] for address in apply(tofu)} == documented
+
+    assert server.post("kv-old/a", {"colour": "blue"}).status == 204
+    assert server.post("auth/people-old/users/ann", {"password": "planted"}).status == 204
+    assert apply(tofu, "-var=suffix=new") == {"vault_mount.moved": ["update"], "vault_auth_backend.moved": ["update"]}
+    assert server.get("kv-new/a").data == {"colour": "blue"}
+    assert server.post("auth/people-new/login/ann", {"password": "planted"}).status == 200
+
+    changed = ("-var=suffix=new", "-var=kv_version=2")
+    assert apply(tofu, *changed) == {"vault_mount.moved": ["update"]}
+    assert server.get("kv-new/data/a").data["data"] == {"colour": "blue"}
+
+    # First delete the objects inside the mounts, and then the mounts with their objects.
+    objects = ("auth/machines/role/app", "auth/tuned/users/bob", "auth/token/roles/ci", "plain/a", "plain/b", "versioned/metadata/app/db")
+    assert server.post("sys/leases/revoke-prefix/auth/token/create/ci").status == 204
+    for paths, actions in (
+        ((*objects, "sys/policies/acl/app"), [["create"]] * 8 + [["update"]]),  # The provider takes a missing policy for an empty one.
+        (("sys/auth/machines", "sys/auth/tuned", "sys/mounts/plain", "sys/mounts/versioned"), [["create"]] * 11),
+    ):
+        assert {server.request("DELETE", path).status for path in paths} == {204}
+        assert sorted(apply(tofu, *changed).values()) == actions
+        assert {server.get(path).status for path in (*paths, *objects)} == {200}
+
+    tofu("destroy", "-auto-approve", *changed)
+    assert [set(server.get(path).data) for path in ("sys/mounts", "sys/auth")] == before
+    assert server.get("auth/token/roles/ci").status == 404
