@@ -15,7 +15,6 @@ import subprocess
 import typing as t
 
 import pytest
-
 from tests.client.ways import Cluster
 
 TOFU = os.environ.get("TOFU_BIN", "")

@@ -106,7 +106,7 @@ async def test_tune(dev: Any) -> None:
     assert (await dev.call("POST", path, {"default_lease_ttl": "3h"}))[0] == 400
     status, body = await dev.call("POST", path, {"options": {"version": "1"}})
     assert status == 400
-    assert "cannot be changed" in body["errors"][0]
+    assert "cannot downgrade" in body["errors"][0]
     assert (await dev.call("POST", path, {"default_lease_ttl": "900h", "max_lease_ttl": "system"}))[0] == 204
     for body, text in (
         ({"default_lease_ttl": "x"}, 'time: invalid duration "x"'),

@@ -132,7 +132,7 @@ async def test_an_accessor_counts_for_its_own_role_only(node: Any) -> None:
     await node.done("POST", ROLE + "2")
     body = {"secret_id_accessor": made["secret_id_accessor"]}
     assert (await node.call("POST", ROLE + "2/secret-id-accessor/lookup", body))[0] == 404
-    assert (await node.call("POST", ROLE + "2/secret-id-accessor/destroy", body))[0] == 400
+    assert (await node.call("POST", ROLE + "2/secret-id-accessor/destroy", body))[0] == 404
     assert await secret_keys(node) == 2
 
 

@@ -13,8 +13,9 @@ import pytest
 
 from holdfast.api.table import router
 from holdfast.core.field_limits import check, exceeds
-from holdfast.core.policy.parameters import _glob_matches, _split_pattern
+from holdfast.core.policy.parameters import _split_pattern
 from holdfast.core.router import Route
+from holdfast.logical import globs
 from holdfast.logical.numbers import Number
 from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, MAX_STRING_CHARS, STORAGE_LIMIT, Parameter
 from holdfast.logical.response import ApiError
@@ -104,13 +105,13 @@ def test_patterns_match_like_fnmatch() -> None:
     special = re.compile(r"[\[?]")
     for pattern in map("".join, product("ab*[", repeat=4)):
         for value in map("".join, product("ab[", repeat=4)):
-            assert _glob_matches(value, _split_pattern(pattern, True)) == fnmatch.fnmatchcase(
+            assert globs.matches(value, _split_pattern(pattern, True)) == fnmatch.fnmatchcase(
                 value, special.sub(r"[\g<0>]", pattern)
             )
     for value, pattern, found in (
         ("a*b", "a*b", True), ("axb", "a*b", False), ("xa*b", "*a*b", True), ("a*bx", "a*b*", True), ("a", "a*a", False),
     ):  # fmt: skip
-        assert _glob_matches(value, _split_pattern(pattern, False)) is found
+        assert globs.matches(value, _split_pattern(pattern, False)) is found
 
 
 async def test_pattern_comparisons_per_value_are_limited(dev: Any) -> None:

@@ -181,7 +181,8 @@ class Revocations:
         if wait > 0:
             self._due.clear()
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._due.wait(), wait)
+                async with asyncio.timeout(wait):
+                    await self._due.wait()
 
     async def _all(self) -> AsyncIterator[_Token]:
         async for page in self._barrier.scan(ID_PREFIX):

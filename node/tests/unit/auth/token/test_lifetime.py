@@ -240,3 +240,18 @@ async def test_large_containers_are_sorted_and_freed_in_pieces() -> None:
         free_in_slices(items)
         assert len(items) > 4000
         await eventually(lambda items=items: len(items) <= 1000)  # type: ignore[misc]
+
+
+async def test_the_sweep_stops_although_a_token_wakes_it_at_the_same_time(dev: Any) -> None:
+    """On Python 3.11, `asyncio.wait_for` drops a cancellation that arrives together with the result."""
+    state = dev.core.unsealed()
+    state.stop()
+    revocations = state.tokens.revocations
+    waiting = asyncio.create_task(revocations._wait())
+    for _ in range(5):
+        await asyncio.sleep(0)
+    revocations._due.set()
+    await asyncio.sleep(0)
+    cancelled = waiting.cancel()
+    await asyncio.wait([waiting])
+    assert waiting.cancelled() == cancelled
