@@ -20,6 +20,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate, x509
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in
@@ -113,6 +114,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         stanzas = [{key: value for key, value in stanza.items() if value is not None} for stanza in options["retry_join"]]
         found = [f"holdfast_retry_join: {fault}" for fault in validation.retry_join_errors(stanzas)]
         found += [f"holdfast_environment: {fault}" for fault in validation.environment_errors(variables)]
+        found += [f"holdfast_node_hcl: {fault}" for fault in validation.hcl_errors(options["hcl"], options["settings"])]
         if not found:
             found = validation.storage_errors(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
         if found:
@@ -123,7 +125,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             raise RaftError(f"{fault}. Nothing was changed")
         if package.release:
             fault = validation.release_error(package.release, options["storage"], options["non_voter"])
-            fault = fault or validation.seal_plugin_error(package.release, json.loads(options["seal"]), options["settings"])
+            names = [*options["settings"], *(item.name for item in hcl.parse(options["hcl"]))]
+            fault = fault or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names)
             if fault:
                 raise RaftError(f"{fault}. Nothing was changed")
             return  # OpenBao and Vault need no extras.

@@ -17,8 +17,8 @@ notes:
   - The module calls the API from the host where it runs. Run it on the controller (C(delegate_to=localhost), C(become=false)), which has
     the credentials and the CA.
   - If the variable C(holdfast_api) is set, the module runs on the controller automatically, unless the task has C(delegate_to). The
-    variable is a dictionary with C(url), C(ca_cert), C(token), C(token_file), C(token_command), C(shares_file) and C(shares_command). It
-    supplies the options that the task does not set.
+    variable is a dictionary with C(url), C(ca_cert), C(tls_server_name), C(token), C(token_file), C(token_command), C(shares_file) and
+    C(shares_command). It supplies the options that the task does not set.
   - Servers report the addresses of their leader and of each other. The module sends no token or key to a reported C(http) address, unless
     O(url) includes that address or has only C(http) addresses. If this rules out the leader, its requests go through the server that
     reported it.

@@ -38,6 +38,8 @@ options:
       - API addresses of members. One reachable member is enough.
       - The cluster does not report the API addresses of sealed or stopped members. The plugin looks for their hosts in this list, and
         otherwise assumes that they use the same port as the other members.
+      - If several members report the same API address, such as that of a load balancer, their hosts are taken from their cluster
+        addresses. Their API addresses are looked for in this list, and otherwise assumed to be on the port below the cluster port.
     type: list
     elements: str
     required: true
@@ -60,6 +62,15 @@ options:
     env:
       - name: VAULT_CACERT
       - name: BAO_CACERT
+  tls_server_name:
+    description:
+      - The name to verify the servers' certificates against, instead of the host in the URL.
+      - The hosts get it as C(holdfast_tls_server_name), so that the playbooks use it too.
+    type: str
+    env:
+      - name: VAULT_TLS_SERVER_NAME
+      - name: BAO_TLS_SERVER_NAME
+    version_added: 0.3.0
   timeout:
     description: Seconds to wait for a response before an address counts as unreachable.
     type: float
@@ -102,8 +113,8 @@ from urllib.parse import urlsplit
 from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import infer_api_addresses
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._address import own_api_addresses, shared_addresses
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, ClusterView, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Unreachable
@@ -123,19 +134,44 @@ def _ips(host: str) -> set[str]:
         return set()
 
 
-def _read(cluster: Cluster) -> ClusterView:
-    """Return the cluster's Raft membership, or raise RaftError with advice on what to do.
+def _view(cluster: Cluster) -> tuple[ClusterView, Client]:
+    """Return the cluster's Raft membership and the client that has read it.
+
+    A load balancer may connect to a standby, which then names the load balancer as the leader. That standby forwards the requests.
+    """
+    try:
+        return cluster.view(), cluster.leader(confirm=False)
+    except Unreachable:
+        for node in read_nodes(cluster.urls, cluster.settings):
+            if node.leader_address:
+                client = Client(node.url, cluster.settings)
+                try:
+                    view = cluster.view_at(client)
+                except Forbidden:
+                    raise
+                except RaftError:
+                    continue
+                if shared_addresses(server.api_address for server in view.servers):
+                    return view, client
+        raise
+
+
+def _read(cluster: Cluster) -> tuple[ClusterView, Client]:
+    """Return the result of `_view`, or raise RaftError with advice on what to do.
 
     The advice avoids playbooks: without a leader, this inventory has no hosts to run one on.
     """
     try:
-        return cluster.view()
+        return _view(cluster)
     except Forbidden as exc:
         if not cluster.settings.token:
             raise RaftError(f"{exc}. No token was given: set token_file, or BAO_TOKEN or VAULT_TOKEN in the environment") from exc
         raise RaftError(f"{exc}. {PERMISSION_HINT.format('sys/storage/raft/configuration')}") from exc
     except Unreachable as exc:
-        if not any(node.sealed and node.initialized for node in read_nodes(cluster.urls, cluster.settings)):
+        nodes = read_nodes(cluster.urls, cluster.settings)
+        if any(node.untrusted and ("mismatch" in node.error or "doesn't match" in node.error) for node in nodes):
+            raise RaftError(f"{exc}. Set tls_server_name to a name in the servers' certificates") from exc
+        if not any(node.sealed and node.initialized for node in nodes):
             raise
         raise RaftError(
             f"{exc}. The playbook needs an inventory that names the hosts. To unseal without one, run: ansible localhost -m "
@@ -190,14 +226,17 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             if not token:
                 raise RaftError(f"{self.get_option('token_file')} {fault_of(content, 'token')}")
         settings = Settings(
-            token=word(token, "token"), ca_cert=self._option("ca_cert", "CACERT"), timeout=self.get_option("timeout"), given=tuple(urls)
+            token=word(token, "token"),
+            ca_cert=self._option("ca_cert", "CACERT"),
+            tls_server_name=self._option("tls_server_name", "TLS_SERVER_NAME"),
+            timeout=self.get_option("timeout"),
+            given=tuple(urls),
         )
-        cluster = Cluster(urls, settings)
-        view = _read(cluster)
+        view, client = _read(Cluster(urls, settings))
         told = {server.node_id: server.api_address for server in view.servers}
         if view.leader and not view.leader.api_address:
-            told[view.leader.node_id] = str(cluster.leader(confirm=False).get("sys/leader").body.get("leader_address") or "")
-        addresses = infer_api_addresses({server.node_id: (told[server.node_id], server.address) for server in view.servers}, urls, _ips)
+            told[view.leader.node_id] = str(client.get("sys/leader").body.get("leader_address") or "")
+        addresses = own_api_addresses({server.node_id: (told[server.node_id], server.address) for server in view.servers}, urls, _ips)
         unknown = [server.node_id for server in view.servers if server.node_id not in addresses]
         if view.unlisted:
             left = f", which does not show those of {', '.join(unknown)}" if unknown else ""
@@ -210,6 +249,12 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         if view.unread:
             self.display.warning(f"holdfast_healthy and holdfast_role of some members are not known: {view.silence}")
         nodes = {node.url: node for node in read_nodes(list(addresses.values()), settings)}
+        shared = shared_addresses(told.values())
+        if shared and (silent := [address for address in addresses.values() if not nodes[address.rstrip("/")].reachable]):
+            self.display.warning(
+                f"several members report the API address {min(shared)}, so their own addresses were derived from their cluster addresses. "
+                f"These do not respond: {', '.join(silent)}. If they are wrong, add each member's own API address to url"
+            )
         found = []
         for server in view.servers:
             api_address = addresses.get(server.node_id, "")
@@ -223,6 +268,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                     "holdfast_node_api_addr": api_address,
                     "holdfast_node_cluster_addr": f"https://{server.address}",
                     "holdfast_node_non_voter": role == NON_VOTER,
+                    **({"holdfast_tls_server_name": settings.tls_server_name} if settings.tls_server_name else {}),
                     "holdfast_role": role,
                     "holdfast_voter": server.voter,
                     "holdfast_leader": server.leader,

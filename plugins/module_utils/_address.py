@@ -119,6 +119,29 @@ def infer_api_addresses(
     return found
 
 
+def shared_addresses(addresses: t.Iterable[str]) -> set[str]:
+    """Return the API addresses that several members report, such as that of their load balancer."""
+    given = [address for address in addresses if address]
+    endpoints = [endpoint(address) for address in given]
+    return {address for address in given if endpoints.count(endpoint(address)) > 1}
+
+
+def own_api_addresses(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips: t.Callable[[str], set[str]]) -> dict[str, str]:
+    """Map each member to the API address that leads to it alone. The arguments are those of `infer_api_addresses`.
+
+    An address that several members report counts as unknown. If nothing else reveals the right one, it is assumed to be on the port
+    below the member's cluster port, which is the servers' default.
+    """
+    shared = shared_addresses(api for api, _cluster in members.values())
+    balancers = {endpoint(address) for address in shared}
+    own = {name: ("" if api in shared else api, cluster) for name, (api, cluster) in members.items()}
+    found = infer_api_addresses(own, [address for address in urls if endpoint(address) not in balancers], ips)
+    for name, (_api, cluster) in members.items():
+        if shared and name not in found:
+            found[name] = url(f"{min(shared).partition('://')[0]}://{cluster}", endpoint(cluster)[1] - 1, keep=False)
+    return found
+
+
 def _port_offset(cluster: str, api: str) -> int:
     """Return the offset of a server's cluster port from its API port."""
     return endpoint(cluster)[1] - endpoint(api)[1]

@@ -16,7 +16,8 @@ class Product:
     """One server product.
 
     - `program`: the name of its executable in a release file.
-    - `check`: the arguments that validate a configuration, or none if it cannot do that.
+    - `check`: the arguments that validate a configuration.
+    - `check_failure`: the words with which that command rejects a configuration, if its exit status also depends on other checks.
     - `settings`: top-level settings that its configuration gets, unless the user gives a setting of the same name.
     - `reloaded`: the server and listener settings that it can reload without a restart.
     - `seals_standbys`: whether sys/seal works on every server, and not only on the leader.
@@ -28,7 +29,8 @@ class Product:
 
     name: str
     program: str
-    check: tuple[str, ...] = ()
+    check: tuple[str, ...]
+    check_failure: str = ""
     settings: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, hash=False)
     reloaded: tuple[str, ...] = ("custom_response_headers",)
     seals_standbys: bool = True
@@ -71,6 +73,8 @@ OPENBAO = Product(
 VAULT = Product(
     "Vault",
     "vault",
+    check=("operator", "diagnose", "-skip=Check Storage", "-skip=storage"),
+    check_failure="Could not parse configuration",
     settings={"disable_mlock": True, "telemetry": TELEMETRY},
     seals_standbys=False,
     has_non_voters=False,

@@ -184,9 +184,18 @@ options:
     choices: [json, standard]
     default: json
   settings:
-    description: Additional top-level configuration keys. Changing C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
+    description:
+      - Additional top-level configuration keys. Changing C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
+      - Below C(listener), C(plugin), C(service_registration) and C(user_lockout), nested keys are the labels of a block, and a list
+        repeats the block.
+      - For OpenBao and Vault, C(plugin_directory) is created.
     type: dict
     default: {}
+  hcl:
+    description: Plain HCL that is appended to the configuration. It may contain secrets, because its values are never shown. It must not
+      set the storage, the seal, audit devices or anything else that has an option of its own. A change needs a restart.
+    type: str
+    version_added: 0.3.0
   storage:
     description: The storage backend. V(raft) stores the data on every server. V(postgresql) stores it in a database, and uses Raft only
       to elect the active server (C(ha_storage)). A server that has data is never moved to another backend.
@@ -281,6 +290,13 @@ options:
       directory of a log file is created. On Vault, also enable the devices with M(holdfast.raft.audit_devices).
     type: json
     default: '[]'
+  audit_log_days:
+    description:
+      - The number of daily audit logs that logrotate keeps. V(0) installs no logrotate file.
+      - The file is installed under systemd or with O(create_user). It leaves out logs that another logrotate file names.
+    type: int
+    default: 90
+    version_added: 0.3.0
   service_manager:
     description: How the node is run. V(auto) uses systemd if it is PID 1, and a supervised process otherwise.
     type: str
@@ -446,6 +462,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED
+from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import redact
 from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
 
@@ -490,6 +507,7 @@ SPEC = {
     "log_level": text("info", "trace", "debug", "info", "warn", "error"),
     "log_format": text("json", "json", "standard"),
     "settings": TABLE,
+    "hcl": {"type": "str", "no_log": True},
     "storage": text("raft", "raft", "postgresql"),
     "storage_settings": TABLE,
     "postgresql_url": {"type": "str", "no_log": True},
@@ -502,6 +520,7 @@ SPEC = {
     "seal": {"type": "json", "default": "{}", "no_log": True},
     **{name: {"type": "path", "no_log": False} for name in ("seal_key_src", "previous_seal_key_src")},
     "audit": {"type": "json", "default": "[]", "no_log": True},
+    "audit_log_days": {"type": "int", "default": 90},
     "service_manager": text("auto", "auto", "systemd", "process"),
     # Set by the action plugin: {version, extras, path, release, supervisor, tls, ca, looks}.
     # - path: missing until the archive is on this host.
@@ -544,7 +563,7 @@ def main() -> None:
     except ArchiveNeeded as exc:
         module.exit_json(changed=False, archive_for=exc.target)
     except (RaftError, OSError) as exc:
-        module.fail_json(msg=str(exc))
+        module.fail_json(msg=redact(str(exc), module.params["hcl"]))
 
 
 if __name__ == "__main__":

@@ -57,6 +57,8 @@ def with_api_defaults(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[
     left out, so that the environment applies.
     """
     wanted = set(API_OPTIONS.get(module, CONNECTION_OPTIONS))
+    if api.get("tls_server_name"):  # Otherwise the environment applies.
+        wanted.add("tls_server_name")
     for places in (TOKEN, (*SHARES, "shares")):
         if set(places) & set(given):
             wanted -= set(places)

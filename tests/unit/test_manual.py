@@ -53,3 +53,9 @@ def test_troubleshooting_quotes_real_messages() -> None:
     messages = "\n".join(literal for path in sources for literal in string_literals(path))
     assert quoted
     assert [fragment for fragment in quoted if fragment not in messages] == []
+
+
+def test_the_page_on_openbao_shows_the_example_inventory() -> None:
+    """A playbook test runs that file."""
+    inventory = (ROOT / "inventories" / "openbao.yml").read_text(encoding="utf-8").partition("---\n")[2]
+    assert f"```yaml\n{inventory}```" in (ROOT / "docs" / "openbao.md").read_text(encoding="utf-8")

@@ -108,7 +108,7 @@ def options(role: str) -> dict[str, dict[str, t.Any]]:
         if kind == "list" and "elements" not in about:
             entry["elements"] = "dict"
         entry.update({key: about[key] for key in ("elements", "choices") if key in about})
-        if name in ("postgresql_url", "service_environment", "seal", "audit"):
+        if name in ("postgresql_url", "service_environment", "seal", "audit", "hcl"):
             entry["no_log"] = True
         if defaults.get(own) not in ("", None):
             entry["default"] = defaults[own]

@@ -50,7 +50,7 @@ CSS = """
 # The theme's link to the home page is a fixed address, which would be wrong in subdirectories.
 HEADER = '{% set theme_documentation_home_url = pathto(root_doc) %}{% include "!extrabody.html" %}'
 NAVIGATION = {
-    "Start": ["docs/first-cluster", "docs/existing-cluster", "docs/concepts"],
+    "Start": ["docs/first-cluster", "docs/openbao", "docs/existing-cluster", "docs/concepts"],
     "Operate": [
         "docs/playbooks",
         "docs/add-remove-servers",

@@ -42,7 +42,13 @@ from tools.release.artefact import build as build_artefact
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PLACE = ROOT / ".state" / "gates"
 OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
-CORES = {"2.17": ("3.11", "3.12"), "2.18": ("3.11", "3.12", "3.13"), "2.20": ("3.12", "3.13", "3.14"), "2.21": ("3.12", "3.13", "3.14")}
+CORES = {
+    "2.17": ("3.11", "3.12"),
+    "2.18": ("3.11", "3.12", "3.13"),
+    "2.20": ("3.12", "3.13", "3.14"),
+    "2.21": ("3.12", "3.13", "3.14"),
+    "2.22": ("3.13", "3.14"),
+}
 UNIT = tuple(line for line in (ROOT / "tests/unit/requirements.txt").read_text().splitlines() if not line.startswith("#"))
 # ansible-test downloads a pip installer from its own server. This replacement needs only a package index.
 GET_PIP = pathlib.Path.home() / ".ansible" / "test" / "cache" / "get_pip_24_2.py"

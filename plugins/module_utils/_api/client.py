@@ -337,7 +337,8 @@ def _transport_errors(url: str) -> t.Iterator[None]:
 
 def _is_certificate_error(reason: str) -> bool:
     """Return whether OpenSSL's error means that a certificate was rejected or missing, by either side."""
-    return any(
+    # "doesn't match" is how urllib3 rejects a certificate that lacks `tls_server_name`.
+    return "doesn't match" in reason or any(
         word in reason.lower().replace("_", " ")
         for word in ("certificate required", "certificate verify failed", "bad certificate", "unknown ca", "certificate unknown")
     )

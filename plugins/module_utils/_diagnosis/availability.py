@@ -96,9 +96,9 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Fault | Non
     if expiry is not None and expiry <= evidence.observed.time:
         cause = f"the certificate of {server.label} expired on {time.strftime('%Y-%m-%d', time.gmtime(expiry))} ({error})"
         return Fault(server.name, cause, *remedies.renew_certificate(evidence, server))
-    if "mismatch" in error.lower():
+    if "mismatch" in error.lower() or "doesn't match" in error:
         names = ", ".join(server.probe.certificate_names) or "another name"
-        remedy = f"Set holdfast_node_api_addr of {server.name} to an address with such a name, or put the name into BAO_TLS_SERVER_NAME"
+        remedy = f"Set holdfast_tls_server_name to that name, or holdfast_node_api_addr of {server.name} to an address with that name"
         return Fault(server.name, f"the certificate of {server.label} is for {names} ({error})", remedy)
     return Fault(server.name, error, "Set holdfast_ca_cert to the CA that issued this server's certificate, or replace the certificate")
 

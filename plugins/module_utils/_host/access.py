@@ -16,7 +16,15 @@ import pwd
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths, Options, audit_directories, variables
+from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import (
+    InstancePaths,
+    Options,
+    Plugins,
+    added_items,
+    audit_directories,
+    variables,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import is_orphaned
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
@@ -59,6 +67,7 @@ def access_error(options: Options, paths: InstancePaths, home: str, interpreter:
         _mounted("data_dir", paths.data, os.ST_RDONLY, "read-only"),
         *(_unreadable(name, path, account, unit) for name, path in (*wanted, *_files(options))),
         _unwritable(options, paths, account, unit),
+        _plugin_directory(Plugins.of(options, paths.kind), account, unit),
     )
     return next((f"holdfast_node_{fault}" for fault in faults), "")
 
@@ -113,11 +122,27 @@ def _unwritable(options: Options, paths: InstancePaths, account: Account, unit: 
             yield f"audit: the server may not write to {directory}: name a file in a directory of its own"
 
 
+def _plugin_directory(plugins: Plugins, account: Account, unit: bool) -> t.Iterator[str]:
+    path = plugins.directory
+    if os.path.lexists(path) and not os.path.isdir(path):
+        yield f"settings: the plugin_directory {path} is not a directory: choose another path"
+    if plugins.downloads and _lacks_permission(path, account, 0o022):
+        yield f"settings: the server may not download plugins into {path}: give that directory to the account {account.name}"
+    if plugins.downloads and unit and re.search(r"[\s%\"'\\]", path):
+        yield "settings: plugin_directory has a character that is special to systemd (whitespace, %, a quote or a backslash): rename it"
+    if path:
+        yield from _unreadable("settings", path, account, unit)
+
+
 def _files(options: Options) -> t.Iterator[tuple[str, str]]:
     """Yield the option name and path of each user-supplied file that the server reads at startup."""
     listener = options["listener_settings"]
     if not listener.get("tls_disable", not options["_given"]["tls"]):
         yield from (("listener_settings", listener[name]) for name in LISTENER if listener.get(name))
+    for item in added_items(options):
+        if item.name == "listener" and not hcl.is_true(item.body, "tls_disable"):
+            paths = (hcl.value_of(item.body, name) for name in LISTENER)
+            yield from (("settings or holdfast_node_hcl", path) for path in paths if path)
     for stanza in options["retry_join"] or []:
         yield from (("retry_join", stanza[name]) for name in STANZA if stanza.get(name))
     if options["storage"] == "postgresql":

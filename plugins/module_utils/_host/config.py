@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
 import json
@@ -14,6 +15,8 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, listener, url
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Product
 
 Options = t.Mapping[str, t.Any]
@@ -28,6 +31,9 @@ NEEDRESTART_CONFIG = f"""{MANAGED}
 $nrconf{{override_rc}}{{qr(^WORD)}} = 0;
 """
 HIDDEN = '"…"'
+PLAIN_HCL = "# The rest of this file is holdfast_node_hcl."
+# The blocks that have labels. Each label can also be given as a key inside the block, with the name listed here.
+LABELS = {"listener": ("type",), "plugin": ("type", "name"), "service_registration": ("type",), "user_lockout": ("type",)}
 # The defaults that are named after the product.
 NAMED = {
     "prefix": "/opt/holdfast",
@@ -137,21 +143,21 @@ def joins(options: Options, paths: InstancePaths) -> list[dict[str, t.Any]]:
 def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
     """Return the holdfast_node options without the settings that a running server can reload.
 
-    The rest is hashed to detect whether a restart is needed. `seal` and `audit` are removed too, because they are hashed separately as
-    secrets.
+    The rest is hashed to detect whether a restart is needed. `seal`, `audit` and `hcl` are removed too, because they are hashed
+    separately as secrets.
     """
     kept = {
         table: {name: value for name, value in options[table].items() if name not in kind.reloaded}
         for table in ("settings", "listener_settings")
     }
-    return {**options, "log_level": None, "seal": "", "audit": "", **kept}
+    return {**options, "log_level": None, "seal": "", "audit": "", "hcl": "", **kept}
 
 
 def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
     """Render a server's HCL configuration."""
     addresses = Addresses.of(options)
     head = {
-        "api_addr": addresses.api,
+        "api_addr": None if options["settings"].get("api_addr") else addresses.api,  # It may be that of a load balancer.
         "cluster_addr": addresses.cluster,
         "cluster_name": options["cluster_name"],
         "log_level": options["log_level"],
@@ -161,26 +167,102 @@ def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.
     if options["_given"]["tls"]:
         tls = {"tls_cert_file": paths.certificate, "tls_key_file": paths.key, "tls_min_version": options["tls_min_version"]}
     listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **tls}
-    settings = {**paths.kind.settings, **options["settings"]}
+    assigned, blocks = _split(options["settings"])
+    plain = {item.name for item in hcl.parse(options["hcl"])}
+    settings = {**{name: value for name, value in paths.kind.settings.items() if name not in plain}, **assigned}
     lines = [MANAGED, *_keys(head), *_keys(settings, ordered=True), "", *_storage(options, paths, stanzas), ""]
     lines += ['listener "tcp" {', *_keys(listening, "  "), *_keys(options["listener_settings"], "  ", ordered=True), "}"]
-    return "\n".join(lines) + "\n" + protected(options, paths.kind)
+    return "\n".join([*lines, *blocks]) + "\n" + protected(options, paths.kind)
+
+
+def _split(settings: Options) -> tuple[dict[str, t.Any], list[str]]:
+    """Return the settings that are written as assignments, and the lines of those that are blocks with labels."""
+    assigned, lines = {}, []
+    for name in sorted(settings):
+        value = settings[name]
+        # The servers read a single block with the key `type` as an assignment too. Rewriting it would cause a restart.
+        blocks = _labelled(value, LABELS[name]) if name in LABELS and not (isinstance(value, dict) and "type" in value) else None
+        if blocks is None:
+            assigned[name] = value
+        for labels, body in blocks or ():
+            lines += ["", f"{name} {' '.join(map(_string, labels))} {{", *_keys(body, "  ", ordered=True), "}"]
+    return assigned, lines
+
+
+def _labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...], Options]] | None:
+    """Return the labels and the settings of each block that `value` describes, or None if it has another form.
+
+    Labels are the keys of nested dictionaries, or the values of the keys `names`. A list repeats a block.
+    """
+    parts: list[tuple[tuple[str, ...], t.Any]]
+    if isinstance(value, list):
+        parts = [((), element) for element in value]
+    elif not names:
+        return [((), value or {})] if value is None or isinstance(value, dict) else None
+    elif not isinstance(value, dict):
+        return None
+    elif all(isinstance(value.get(name), str) for name in names):
+        return [(tuple(value[name] for name in names), {key: inner for key, inner in value.items() if key not in names})]
+    else:
+        parts = [((str(key),), value[key]) for key in sorted(value)]
+    found = []
+    for outer, part in parts:
+        blocks = _labelled(part, names[len(outer) :])
+        if blocks is None:
+            return None
+        found += [((*outer, *labels), body) for labels, body in blocks]
+    return found
+
+
+def added_items(options: Options) -> tuple[hcl.Item, ...]:
+    """Return the blocks with labels and the plugin settings in the option `settings`, followed by everything in the option `hcl`."""
+    assigned, blocks = _split(options["settings"])
+    plugins = _keys({name: assigned.get(name) for name in ("plugin_directory", "plugin_auto_download")})
+    try:
+        items = hcl.parse("\n".join([*plugins, *blocks]))
+    except RaftError:
+        raise RaftError(
+            f"holdfast_node_settings: a key below {', '.join(LABELS)} is not a valid name, or has no value. Nothing was changed"
+        ) from None
+    return (*items, *hcl.parse(options["hcl"]))
+
+
+class Plugins(t.NamedTuple):
+    """The plugin directory of OpenBao or Vault ("" if there is none), and whether the server downloads plugins into it."""
+
+    directory: str = ""
+    downloads: bool = False
+
+    @classmethod
+    def of(cls, options: Options, kind: Product) -> Plugins:
+        items = added_items(options)
+        directory = hcl.value_of(items, "plugin_directory")
+        return cls(directory, hcl.is_true(items, "plugin_auto_download")) if kind != HOLDFAST and directory.startswith("/") else cls()
 
 
 def protected(options: Options, kind: Product) -> str:
-    """Render the seal and audit blocks at the end of the configuration. They may contain secrets."""
+    """Render the seal blocks, the audit blocks and the plain HCL at the end of the configuration. They may contain secrets."""
     lines = []
     for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
         lines += ["", f"seal {_string(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
     for device in devices_in(json.loads(options["audit"] or "[]")) if kind.declares_audit else []:
         given = {"description": device.description or None, "options": device.options}
         lines += ["", f"audit {_string(device.type)} {_string(device.path)} {{", *_keys(given, "  "), "}"]
+    if plain := hcl.normalized(options["hcl"]):
+        lines += ["", PLAIN_HCL, plain]
     return "".join(f"{line}\n" for line in lines)
 
 
 def hidden(configuration: str) -> str:
-    """Return a configuration that is safe to show, with client keys and all values in seal and audit blocks masked."""
-    text = re.sub(r"(leader_client_key = ).*", rf"\1{HIDDEN}", configuration)
+    """Return a configuration that is safe to show, with client keys and all values in seal and audit blocks masked.
+
+    Of the plain HCL, only the names of the top-level settings are shown.
+    """
+    text, marker, plain = configuration.partition(f"\n{PLAIN_HCL}\n")
+    text += marker
+    with contextlib.suppress(RaftError):  # Someone has edited the file.
+        text += "".join(f"{item.name} = {HIDDEN}\n" for item in hcl.parse(plain))
+    text = re.sub(r"(leader_client_key = ).*", rf"\1{HIDDEN}", text)
     return re.sub(
         r'^(?:seal|audit) "[^{]*\{\n.*?^\}', lambda block: re.sub(r" = .*", f" = {HIDDEN}", block[0]), text, flags=re.DOTALL | re.MULTILINE
     )
@@ -262,6 +344,7 @@ def unit(
 ) -> str:
     """Render the systemd unit. `home` is the installation directory, and `digest` is put into the process's environment."""
     group = options["group"] if options["create_user"] else account
+    plugins = Plugins.of(options, paths.kind)
     return UNIT.format(
         managed=MANAGED,
         node_id=_description(options["node_id"]),
@@ -271,7 +354,7 @@ def unit(
         digest=digest,
         environment=f"EnvironmentFile={paths.environment}\n" if has_environment else "",
         command=" ".join(command(paths, home)),
-        writable=" ".join([paths.data, *audit_directories(options)]),
+        writable=" ".join([paths.data, *audit_directories(options), *([plugins.directory] if plugins.downloads else [])]),
         what=paths.kind.name,
         swap="" if paths.kind == HOLDFAST else "MemorySwapMax=0\n",  # Only holdfast locks its keys in memory.
         netlink=" AF_NETLINK" if "mdns" in extras or paths.kind != HOLDFAST else "",  # needed to list interfaces
@@ -284,8 +367,11 @@ def command(paths: InstancePaths, home: str) -> list[str]:
 
 
 def check(paths: InstancePaths, home: str) -> list[str]:
-    """Return the command that validates the configuration, or [] if the product has none."""
-    return [f"{home}/bin/{paths.kind.program}", *paths.kind.check, f"-config={paths.configuration}"] if paths.kind.check else []
+    """Return the command that validates the configuration. It prints the reason and fails if the server would reject it."""
+    words = [f"{home}/bin/{paths.kind.program}", *paths.kind.check, f"-config={paths.configuration}"]
+    if paths.kind.check_failure:
+        return ["sh", "-c", '! "$@" 2>&1 | grep -A 2 -F "$0"', paths.kind.check_failure, *words]
+    return words
 
 
 def certificate_digest(pem: str) -> str:

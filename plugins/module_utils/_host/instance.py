@@ -24,7 +24,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config, conflicts, facts
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config, conflicts, facts, logrotate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, keep, restore_backup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
@@ -33,6 +33,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.installer impo
 from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import CLUSTER, LEFT, check_kind, kind_here, reason_to_keep
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import startup_error
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 
@@ -106,6 +107,7 @@ class Node:
             os.unlink(self.paths.owed)
         self._install(start)
         self._prepare_host()
+        self._configure_logrotate()
         hashes = (self._service.running() or "").split("-"), start.digest.split("-")
         # A server that has data ignores retry_join, so changed stanzas can wait for its next start.
         outdated = found["running"] and (hashes[0][0] != hashes[1][0] or (not found["has_data"] and hashes[0] != hashes[1]))
@@ -172,6 +174,7 @@ class Node:
                 "its data were not "
                 "removed. Set holdfast_node_service_manager to the manager that runs it, or stop it"
             )
+        self._remove_logrotate_file()
         # Remove the configuration last. If a removal fails, the next run needs it to identify the server.
         faults: list[str] = []
         for directories in ((paths.data, paths.run, paths.log), (paths.config,)):
@@ -187,6 +190,8 @@ class Node:
     def _check_request(self, found: Result) -> None:
         """Raise Refused, before any change, if the request cannot work or would harm other software."""
         options, there = self.options, found["storage"] if found["has_data"] else ""
+        if options["audit_log_days"] < 0:
+            raise Refused("holdfast_node_audit_log_days must be 0 or more. Nothing was changed")
         if not options["_given"].get("looks"):
             check_kind(self._module.params, self.kind)
         wanted = "raft" if options["storage"] == "raft" else f"{options['storage']} {options['postgresql_table']}"
@@ -197,6 +202,7 @@ class Node:
             )
         looks = options["_given"].get("looks")
         other = "" if looks else conflicts.find_conflict(options, self.paths, self._service.pid, self._service.unit)
+        other = other or ("" if looks else startup_error(options, self.paths, self._service.pid))
         if other:
             raise Refused(f"{other}. Nothing was changed")
 
@@ -307,6 +313,9 @@ class Node:
             changes.directory(directory, owner)
         for directory in filter(lambda path: not os.path.isdir(path), config.audit_directories(options)):
             changes.directory(directory, own)
+        plugins = config.Plugins.of(options, self.kind)
+        if plugins.directory and not os.path.isdir(plugins.directory):
+            changes.directory(plugins.directory, own if plugins.downloads else self._owner(0o750))
         for path, name in ((paths.ca, "tls_ca_content"), (paths.certificate, "tls_cert_content"), (paths.key, "tls_key_content")):
             if options[name]:
                 changes.file(path, options[name], self._owner(0o640))
@@ -320,6 +329,34 @@ class Node:
             there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
             if not there and os.path.isdir(COMMANDS):
                 changes.do(self._command, lambda: os.symlink(self._program, self._command))
+
+    @property
+    def _is_system_service(self) -> bool:
+        """Return whether the server is installed for the whole host, and not only for the user who runs the task."""
+        return self._systemd or bool(self.options["create_user"])
+
+    def _configure_logrotate(self) -> None:
+        """Write the logrotate file for the audit logs, or remove it if there is nothing to rotate."""
+        options, root = self.options, Owner(None, None, 0o644)
+        files = logrotate.files_to_rotate(options, self.paths) if options["audit_log_days"] and self._is_system_service else []
+        if not files:
+            self._remove_logrotate_file()
+            return
+        if not (facts.text_of(logrotate.path_of(self.paths)) or config.MANAGED).startswith(config.MANAGED):
+            self._module.warn(f"{logrotate.path_of(self.paths)} is your own file, and does not rotate {files[0]}: add that log to it")
+            return
+        if not os.path.isdir(logrotate.DIRECTORY):
+            self.changes.directory(logrotate.DIRECTORY, root._replace(mode=0o755))
+        owner = self._account, self._group() if options["create_user"] else self._account
+        text = logrotate.render(files, options, self.paths, owner, self._systemd)
+        written = self.changes.file(logrotate.path_of(self.paths), text, root, shown=str)
+        if written and not self.changes.dry and not self._module.get_bin_path("logrotate"):
+            self._module.warn("logrotate is not installed, so the audit log grows until its disk is full: install the package logrotate")
+
+    def _remove_logrotate_file(self) -> None:
+        path = logrotate.path_of(self.paths)
+        if self._is_system_service and facts.text_of(path).startswith(config.MANAGED):
+            self.changes.no_file(path)
 
     @property
     def _program(self) -> str:

@@ -212,9 +212,7 @@ class Process:
 
     def check(self, start: Start) -> None:
         """Validate the configuration with the version that will run, under the node's account. Raises RaftError with its output."""
-        words = check(self._paths, start.home)
-        if words:
-            self._call(start.home, "check", *self._surroundings(start), "--", *words)
+        self._call(start.home, "check", *self._surroundings(start), "--", *check(self._paths, start.home))
 
     @property
     def pid(self) -> int:

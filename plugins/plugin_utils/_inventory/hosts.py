@@ -152,8 +152,8 @@ def _plain(host: str, values: Variables, name: str) -> str:
 def _certificate_names(values: Variables, address: str) -> list[str]:
     """Return the subject alternative names for a server's certificate."""
     host = urlsplit(url(values.get("holdfast_pki_api_addr") or address)).hostname or ""
-    is_address = ":" in host or host.replace(".", "").isdecimal()
-    own = [f"{'IP' if is_address else 'DNS'}:{host}", "DNS:localhost", "IP:127.0.0.1"]
+    hosts = filter(None, (host, "localhost", "127.0.0.1", str(values.get("holdfast_tls_server_name") or "")))
+    own = [f"{'IP' if ':' in name or name.replace('.', '').isdecimal() else 'DNS'}:{name}" for name in hosts]
     return list(dict.fromkeys([*own, *names(values.get("holdfast_pki_subject_alt_names"))]))
 
 

@@ -95,6 +95,11 @@ SETTINGS = {
         "The CA of the API's certificates. If it is in the system's trust store, holdfast_pki=false is enough.",
         default="ca.pem in holdfast_pki_dir",
     ),
+    "holdfast_tls_server_name": Setting(
+        "str",
+        "The name to expect in every server's certificate, if the certificates do not have the servers' own addresses.",
+        default="the host in each server's address",
+    ),
     "holdfast_tls_cert": Setting("path", "A host's certificate from an external CA.", CHANGE, "HOST.pem in holdfast_pki_dir"),
     "holdfast_tls_key": Setting("path", "The private key of holdfast_tls_cert.", CHANGE, "HOST.key in holdfast_pki_dir"),
     "holdfast_pki_new_ca": Setting("bool", "Replace the CA of a cluster. All clients must get the new one.", BUILD, "false"),

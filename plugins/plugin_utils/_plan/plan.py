@@ -158,6 +158,8 @@ class Plan:
         """
         keys = self.paths.keys.together() if kept else self.paths.keys
         places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
+        if name := self.variables.text("holdfast_tls_server_name"):
+            places["tls_server_name"] = name
         return {"url": [member.url for member in self.members.values()], "ca_cert": self.paths.certificates.trusted, **places}
 
     def described(self) -> PlanResult:

@@ -123,13 +123,15 @@ def next_steps(info: Info, run: Run, findings: t.Sequence[Finding], shell: Shell
     return steps
 
 
-def environment(url: str, ca_cert: str, token_command: t.Sequence[str], token_file: str, program: str) -> str:
+def environment(url: str, ca_cert: str, token_command: t.Sequence[str], token_file: str, program: str, tls_server_name: str = "") -> str:
     """Return a shell file that points Vault, OpenBao and holdfast clients at the cluster.
 
     The file holds no secret, because it reads the token from the key store. `program` is the path of the holdfast CLI, if this machine
     has it.
     """
     values = {"ADDR": shlex.quote(url), **({"CACERT": shlex.quote(ca_cert)} if ca_cert else {})}
+    if tls_server_name:
+        values["TLS_SERVER_NAME"] = shlex.quote(tls_server_name)
     if token_command or token_file:
         kept = f"{shlex.join([*token_command, 'read'])} | " if token_command else ""
         values["TOKEN"] = f"$({kept}python3 -c '{_READ}'{'' if token_command else f' < {shlex.quote(token_file)}'})"

@@ -12,6 +12,8 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import check_address
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import LABELS
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import is_secret, settings_of
@@ -35,6 +37,26 @@ VARIABLES = {
 RESERVED_VARIABLES = ("HOLDFAST_CONFIG_HASH", "NOTIFY_SOCKET")
 # Any of these environment variables tells the server where its database is.
 DATABASE_VARIABLES = ("BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL", "PGHOST", "PGHOSTADDR", "PGSERVICE")
+# The settings that plain HCL must not have, each with the variable to use. The checks before a restart would not see them.
+NOT_IN_HCL = {
+    **dict.fromkeys(("storage", "backend"), "holdfast_node_storage_settings"),
+    **dict.fromkeys(("ha_storage", "ha_backend"), "holdfast_node_ha_storage_settings"),
+    **dict.fromkeys(("seal", "hsm", "kms"), "holdfast_seal"),
+    **{name: f"holdfast_node_{name}" for name in ("api_addr", "cluster_addr", "log_level", "log_format")},
+    "audit": "holdfast_audit",
+    "cluster_name": "holdfast_cluster_name",
+    "initialize": "the playbook build, which stores the cluster's keys",
+}
+
+
+def hcl_errors(text: str | None, settings: t.Collection[str]) -> list[str]:
+    """Return the errors in plain HCL that is added to a configuration with these `settings`. No error quotes a value."""
+    try:
+        names = dict.fromkeys(item.name for item in hcl.parse(text))
+    except RaftError as exc:
+        return [str(exc)]
+    found = [f"{name} cannot be set here; use {NOT_IN_HCL[name]}" for name in names if name in NOT_IN_HCL]
+    return found + [f"{name} is also in holdfast_node_settings; remove one" for name in names if name in settings and name not in LABELS]
 
 
 def release_error(release: Release, storage: str, non_voter: bool) -> str:

@@ -180,7 +180,9 @@ def _shell(plan: Plan, earlier: PlanResult) -> str:
     """Return the content of the shell file, or an empty string if the file is up to date."""
     api = earlier["api"]
     token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
-    text = summary.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan))
+    text = summary.environment(
+        api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan), api.get("tls_server_name", "")
+    )
     try:
         with open(plan.paths.environment, encoding="utf-8") as stream:
             return "" if stream.read() == text else text

@@ -32,6 +32,7 @@ holdfast_node_tls_min_version: tls13
 holdfast_node_log_level: info
 holdfast_node_log_format: json
 holdfast_node_settings: {}
+holdfast_node_hcl: ""
 holdfast_node_storage: "{{ holdfast_storage | default('raft', true) }}"
 holdfast_node_storage_settings: {}
 holdfast_node_postgresql_url: "{{ holdfast_postgresql_url | default('', true) }}"
@@ -44,5 +45,6 @@ holdfast_node_seal: "{{ holdfast_seal | default({}, true) }}"
 holdfast_node_seal_key_src: ""
 holdfast_node_previous_seal_key_src: ""
 holdfast_node_audit: "{{ holdfast_audit | default([], true) }}"
+holdfast_node_audit_log_days: 90
 holdfast_node_service_manager: auto
 holdfast_node_become: true

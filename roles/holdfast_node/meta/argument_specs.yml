@@ -180,7 +180,15 @@ argument_specs:
       holdfast_node_settings:
         type: dict
         description: Additional top-level configuration keys. Changing C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
+          Below C(listener), C(plugin), C(service_registration) and C(user_lockout), nested keys are the labels of a block,
+          and a list repeats the block. For OpenBao and Vault, C(plugin_directory) is created.
         default: {}
+      holdfast_node_hcl:
+        type: str
+        description: Plain HCL that is appended to the configuration. It may contain secrets, because its values are never
+          shown. It must not set the storage, the seal, audit devices or anything else that has an option of its own. A change
+          needs a restart.
+        no_log: true
       holdfast_node_storage:
         type: str
         description: The storage backend. V(raft) stores the data on every server. V(postgresql) stores it in a database,
@@ -245,6 +253,11 @@ argument_specs:
           in the API. The directory of a log file is created. On Vault, also enable the devices with M(holdfast.raft.audit_devices).
         elements: dict
         no_log: true
+      holdfast_node_audit_log_days:
+        type: int
+        description: The number of daily audit logs that logrotate keeps. V(0) installs no logrotate file. The file is installed
+          under systemd or with O(holdfast_node_create_user). It leaves out logs that another logrotate file names.
+        default: 90
       holdfast_node_service_manager:
         type: str
         description: How the node is run. V(auto) uses systemd if it is PID 1, and a supervised process otherwise.

@@ -33,6 +33,7 @@
     log_level: "{{ holdfast_node_log_level | default(omit, true) }}"
     log_format: "{{ holdfast_node_log_format | default(omit, true) }}"
     settings: "{{ holdfast_node_settings }}"
+    hcl: "{{ holdfast_node_hcl | default(omit, true) }}"
     storage: "{{ holdfast_node_storage | default(omit, true) }}"
     storage_settings: "{{ holdfast_node_storage_settings }}"
     postgresql_url: "{{ holdfast_node_postgresql_url | default(omit, true) }}"
@@ -45,6 +46,7 @@
     seal_key_src: "{{ holdfast_node_seal_key_src | default(omit, true) }}"
     previous_seal_key_src: "{{ holdfast_node_previous_seal_key_src | default(omit, true) }}"
     audit: "{{ holdfast_node_audit }}"
+    audit_log_days: "{{ omit if holdfast_node_audit_log_days in ['', none] else holdfast_node_audit_log_days }}"
     service_manager: "{{ holdfast_node_service_manager | default(omit, true) }}"
     seen: "{{ _holdfast_node_seen | default(omit) }}"
   register: _holdfast_node_seen

@@ -490,9 +490,9 @@ class Lab:
         self.nodes[node_id] = FakeNode(self, node_id, certificate, mutual)
         return self.nodes[node_id]
 
-    def cluster(self, *node_ids: str) -> FakeCluster:
+    def cluster(self, *node_ids: str, certificate: str = "server") -> FakeCluster:
         """Start a cluster of unsealed voters, with the first as leader."""
-        nodes = [self.node(node_id) for node_id in node_ids]
+        nodes = [self.node(node_id, certificate) for node_id in node_ids]
         cluster = FakeCluster(5, 3)
         for node in nodes:
             node.cluster, node.sealed = cluster, False

@@ -45,6 +45,12 @@ def test_omitted_options_come_from_holdfast_api(module: str, given: dict[str, t.
     assert with_api_defaults(module, given, API) == found
 
 
+@pytest.mark.parametrize("module", ["raft_info", *API_OPTIONS])
+def test_every_module_gets_the_tls_server_name(module: str) -> None:
+    assert with_api_defaults(module, {}, {**API, "tls_server_name": "a.test"})["tls_server_name"] == "a.test"
+    assert "tls_server_name" not in with_api_defaults(module, {}, {**API, "tls_server_name": ""})
+
+
 def test_every_module_in_the_group_uses_the_action_plugin() -> None:
     runtime = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())
     bound = {name for name, about in runtime["plugin_routing"]["modules"].items() if about == {"action_plugin": "holdfast.raft.raft_info"}}

@@ -184,3 +184,10 @@ def test_duplicate_host_names_across_clusters_are_reported(source: Source) -> No
     assert "two clusters" not in said
     assert plain(found["_meta"]["hostvars"]["here-n1"]["holdfast_node_id"]) == "n1"
     assert found["other"]["hosts"] == ["n1", "n2"]
+
+
+def test_a_certificate_for_another_name(lab: Lab, tmp_path: pathlib.Path) -> None:
+    source = Source(lab, lab.cluster("n1", certificate="named"), tmp_path)
+    assert "Set tls_server_name to a name in the servers' certificates" in source.listed()[1]
+    source.content["tls_server_name"] = "holdfast.test"
+    assert plain(source.listed()[0]["_meta"]["hostvars"]["n1"]["holdfast_tls_server_name"]) == "holdfast.test"

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, infer_api_addresses
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, infer_api_addresses, own_api_addresses
 
 NAMES = {"vault2.example": {"10.0.0.2"}}
 KNOWN = ("https://10.0.0.1:8200", "10.0.0.1:8201")
@@ -47,3 +47,15 @@ def test_addresses_are_inferred_for_members_on_one_machine() -> None:
         assert {name: endpoint(address) for name, address in found.items()} == {
             name: endpoint(api) for name, (api, _cluster) in members.items()
         }
+
+
+@pytest.mark.parametrize(
+    ("urls", "port"),
+    [(["https://balancer"], 8200), (["https://balancer", "https://10.0.0.1:443"], 443), (["https://10.0.0.2:443"], 443)],
+)
+def test_a_load_balancer_is_no_members_address(urls: list[str], port: int) -> None:
+    """The third member is sealed, and reports no address."""
+    members = {f"n{number}": ("https://balancer" * (number < 3), f"10.0.0.{number}:8201") for number in (1, 2, 3)}
+    assert own_api_addresses(members, urls, lambda _host: set()) == {
+        f"n{number}": f"https://10.0.0.{number}:{port}" for number in (1, 2, 3)
+    }

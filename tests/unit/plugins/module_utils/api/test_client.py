@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     RaftError,
     Sealed,
     Unreachable,
+    Untrusted,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
@@ -80,7 +81,7 @@ def test_tls_server_name(lab: Lab) -> None:
     with pytest.raises(Unreachable, match="no TLS connection"):
         Client(node.url, settings(lab)).get("sys/seal-status")
     assert Client(node.url, settings(lab, tls_server_name="holdfast.test")).get("sys/seal-status").status == 200
-    with pytest.raises(Unreachable, match="no TLS connection"):
+    with pytest.raises(Untrusted, match="no TLS connection"):
         Client(node.url, settings(lab, tls_server_name="other.test")).get("sys/seal-status")
 
 
