@@ -11,7 +11,7 @@ import platform
 import shutil
 import subprocess
 
-PACKAGES = "systemd,systemd-sysv,dbus,openssh-server,python3,sudo,iproute2,procps,ca-certificates,needrestart"
+PACKAGES = "systemd,systemd-sysv,dbus,openssh-server,python3,sudo,iproute2,procps,ca-certificates,needrestart,logrotate"
 ADMIN = "admin"
 SETUP = f"""
 useradd --create-home --shell /bin/bash {ADMIN}

@@ -16,7 +16,7 @@ steps:
     host: all
   - shell: journalctl -u holdfast | grep -c hmac-sha256
     host: all
-  - shell: cd /var/log/holdfast-audit && mv requests.log old && systemctl reload holdfast
+  - shell: logrotate --force /etc/logrotate.conf && grep -q hmac-sha256 /var/log/holdfast-audit/requests.log.1
     host: all
   - shell: timeout 30 sh -c 'until grep -qs hmac-sha256 /var/log/holdfast-audit/requests.log; do sleep 0.2; done'
     host: all
