@@ -65,7 +65,7 @@ def test_nothing_is_packed_that_only_a_checkout_can_use(packed: dict[str, bytes]
     files = {name for name in packed if "/" not in name}
     pages = {"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "CODE_OF_CONDUCT.md"}
     assert files <= pages | {"MANIFEST.json", "FILES.json", "REUSE.toml"}
-    assert [name for name in packed if name.startswith("inventories/")] == ["inventories/example.yml"]
+    assert [name for name in packed if name.startswith("inventories/")] == ["inventories/example.yml", "inventories/openbao.yml"]
 
 
 def test_the_server_source_is_packed_without_its_tests(packed: dict[str, bytes]) -> None:

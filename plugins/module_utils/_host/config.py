@@ -248,7 +248,7 @@ def protected(options: Options, kind: Product) -> str:
     for device in devices_in(json.loads(options["audit"] or "[]")) if kind.declares_audit else []:
         given = {"description": device.description or None, "options": device.options}
         lines += ["", f"audit {_string(device.type)} {_string(device.path)} {{", *_keys(given, "  "), "}"]
-    if plain := hcl.normalized(options["hcl"]):
+    if plain := hcl.normalized(options.get("hcl")):
         lines += ["", PLAIN_HCL, plain]
     return "".join(f"{line}\n" for line in lines)
 
