@@ -17,3 +17,7 @@ bugfixes:
     cluster inventory plugin - members that all report a load balancer as their ``api_addr`` get their own hosts and API addresses. The load
     balancer also works as ``url`` if it connects to a standby.
   - modules - a certificate that lacks ``tls_server_name`` is reported as rejected, and no longer as a server that does not respond.
+security_fixes:
+  - >-
+    modules - with ansible-core 2.22, secrets in an ``auto_join`` expression appeared in the system log and in verbose output. They are masked
+    again, as are tokens, keys and database passwords that a module reads or derives itself.

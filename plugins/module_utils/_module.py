@@ -38,7 +38,20 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     word,
 )
 
+try:
+    from ansible.module_utils.secrets import register_secrets
+except ImportError:  # before ansible-core 2.22
+    register_secrets = None
+
 Spec = t.Dict[str, t.Dict[str, t.Any]]
+
+
+def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
+    """Keep secrets out of the module's result and the system log. ansible-core 2.22 masks only those that are registered."""
+    values = list(secrets)
+    module.no_log_values.update(values)
+    if register_secrets:
+        register_secrets(values)
 
 
 def env(*suffixes: str) -> tuple[t.Any, list[str]]:
@@ -139,7 +152,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
             raise KeyStoreError(f"{source} {fault_of(found, 'token')}: expected a single word, or JSON with root_token", missing="token")
     if token:
         token = word(token, "token")
-        module.no_log_values.add(token)
+        mask(module, [token])
     return Settings(
         token=token,
         ca_cert=params["ca_cert"],
@@ -212,7 +225,7 @@ def shares_of(module: AnsibleModule) -> list[str]:
             f"{source} gives unseal keys that are encrypted or damaged{place}: each must be in hexadecimal or base64, one per line or "
             "as operator init prints them"
         )
-    module.no_log_values.update(found)
+    mask(module, found)
     return found
 
 

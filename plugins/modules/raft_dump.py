@@ -193,7 +193,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
         waiter=_module.waiter_of(module),
     )
     dump = job.examine()
-    module.no_log_values.update(job.shares)
+    _module.mask(module, job.shares)
     if job.unsealed and not params["force"]:
         with contextlib.suppress(Unreachable):  # a dump has no timestamp, but it is at least as old as its file
             leader = Cluster([node.url for node in job.unsealed], job.settings).leader()
@@ -256,7 +256,7 @@ def absent(module: AnsibleModule, database: Database) -> dict[str, object]:
 
 def run(module: AnsibleModule) -> dict[str, object]:
     database = Database(module.params["connection_url"] or "", module.params["table"])
-    module.no_log_values.update(database.secrets)
+    _module.mask(module, database.secrets)
     return {"saved": saved, "restored": restored, "absent": absent}[module.params["state"]](module, database)
 
 

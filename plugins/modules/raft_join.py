@@ -239,7 +239,7 @@ class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no ty
 
     def _load_params(self) -> None:
         super()._load_params()
-        self.no_log_values.update(secrets_in(self.params.get("auto_join")))
+        _module.mask(self, secrets_in(self.params.get("auto_join")))
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

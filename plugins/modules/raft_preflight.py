@@ -561,7 +561,7 @@ def _keys(module: AnsibleModule) -> Keys:
             key_store = FileKeyStore(path)
             content = key_store.read()
             shares, token = shares_in(content), token_in(content) if content else None
-            module.no_log_values.update([*shares, *([token] if token else [])])
+            _module.mask(module, [*shares, *([token] if token else [])])
             return Keys(shares, "" if shares else f"{path} does not exist", token, key_store.interrupted() and not shares)
         shares = _module.shares_of(module)
     except KeyStoreError as exc:

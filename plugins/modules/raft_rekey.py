@@ -143,7 +143,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     answer, before = rekey(
         Rekey(leader, base, has_auto_unseal(status)), kept, params["backup_dir"], wish, params["force"], params["key_dirs"]
     )
-    module.no_log_values.update(answer["keys"], answer["keys_base64"])
+    _module.mask(module, [*answer["keys"], *answer["keys_base64"]])
     files: list[str] = []
     if keys and params["share_dir"]:
         try:

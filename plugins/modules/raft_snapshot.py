@@ -303,7 +303,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
         module.warn(job.unproven)
     if not params["force"]:
         api_token.check_survives_restore(leader, params["path"], found.made)
-    module.no_log_values.update(job.shares)
+    _module.mask(module, job.shares)
     for url in job.left_out():
         module.warn(f"{url} is sealed or does not respond; the restore does not wait for it")
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))

@@ -84,6 +84,6 @@ def test_no_event_has_a_secret(lab: Lab, tmp_path: pathlib.Path) -> None:
     assert sum(e["event"] == "runner_on_ok" and e["event_data"]["res"]["changed"] for e in events) == 4
     assert [body["auto_join"] for body in lab.nodes["n2"].joins] == [EXPRESSION] * 4
     assert cluster.dr_tokens == [PLANTED[2]]
-    assert "secret_access_key=********" in text, "the rest of the expression is shown"
+    assert "secret_access_key=********" in text or "secret_access_key=$REDACTED$" in text, "the rest of the expression is shown"
     for secret in PLANTED:
         assert secret not in text

@@ -380,8 +380,8 @@ def test_the_module_log_contains_no_secret(
 ) -> None:
     """Ansible writes every module call to the system log as soon as the options are parsed."""
     logged: list[str] = []
-    monkeypatch.setattr(basic, "has_journal", False)
-    monkeypatch.setattr(basic.AnsibleModule, "_log_to_syslog", lambda self, text: logged.append(text))
+    monkeypatch.setattr(getattr(basic, "_logging", basic), "has_journal", False)  # ansible-core 2.22 has moved it.
+    monkeypatch.setattr("syslog.syslog", lambda _priority, text: logged.append(text))
     with pytest.raises(ModuleFailed) as caught:
         run({**params, "auto_join": expression})
     assert any("Invoked with" in text for text in logged)
