@@ -49,25 +49,27 @@ def vault(version: str = VERSION) -> str:
 def installed(version: str) -> str:
     """Install Vault from conda-forge if necessary, and return the binary's path. Raise OSError on failure."""
     place = PLACE if version == VERSION else PLACE.with_name(f"vault-{version}")
-    return from_conda_forge(f"vault={version}", place, "vault")
+    return from_conda_forge(place, "vault", f"vault={version}")
 
 
-def from_conda_forge(package: str, place: pathlib.Path, name: str) -> str:
-    """Install a package into `place` unless it is there, and return the path of its program `name`. Raise OSError on failure."""
+def from_conda_forge(place: pathlib.Path, program: str, *packages: str) -> str:
+    """Install packages in `place` unless it already has `program`, and return that program's path. Raise OSError on failure."""
     place.parent.mkdir(parents=True, exist_ok=True)
     with place.with_name(f"{place.name}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Tests run in parallel.
-        if not (place / "bin" / name).exists():
-            command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), package]
+        if not (place / "bin" / program).exists():
+            if not _conda():
+                raise OSError(f"there is no micromamba or conda to install {program}")
+            command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), *packages]
             done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
             if done.returncode:
-                raise OSError(f"{package} cannot be installed from conda-forge: {done.stdout.strip()[-500:]}")
-    return str(place / "bin" / name)
+                raise OSError(f"{program} cannot be installed from conda-forge: {done.stdout.strip()[-500:]}")
+    return str(place / "bin" / program)
 
 
 def seaweedfs() -> str:
     """Return the path of SeaweedFS, an S3 server, or "" if there is no micromamba or conda to install it."""
-    return from_conda_forge(f"seaweedfs={SEAWEEDFS}", PLACE.with_name("seaweedfs"), "weed") if _conda() else ""
+    return from_conda_forge(PLACE.with_name("seaweedfs"), "weed", f"seaweedfs={SEAWEEDFS}") if _conda() else ""
 
 
 def _conda() -> str:

@@ -4,7 +4,7 @@
 - name: Schedule the snapshots
   holdfast.raft.snapshot_job:
     cluster_name: "{{ holdfast_plan.name }}"
-    instance: "{{ holdfast_node_instance | default('default', true) }}"
+    instance: "{{ _hf_location.instance }}"
     url: "{{ _hf_me.url }}"
     cluster_urls: "{{ holdfast_plan.api.url }}"
     schedule: "{{ holdfast_snapshot_schedule if holdfast_plan.schedule == 'present' else omit }}"

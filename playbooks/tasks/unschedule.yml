@@ -4,7 +4,7 @@
 - name: Remove the snapshot job
   holdfast.raft.snapshot_job:
     cluster_name: "{{ holdfast_plan.name }}"
-    instance: "{{ holdfast_node_instance | default('default', true) }}"
+    instance: "{{ _hf_location.instance }}"
     cluster_urls: "{{ _hf_remaining_urls }}"
     state: absent
   become: "{{ _hf_become }}"
