@@ -13,6 +13,7 @@ openbao:
     holdfast_pki_subject_alt_names: ["DNS:bao.example.com"]  # the load balancer's name
     holdfast_audit:
       - {type: file, options: {file_path: /var/log/openbao-audit/requests.log}}
+    holdfast_node_audit_log_days: 90
 
     holdfast_node_settings:
       ui: true

@@ -6,8 +6,8 @@ minor_changes:
     ``holdfast_node_settings``, ``listener``, ``plugin``, ``service_registration`` and ``user_lockout`` are written as blocks with labels, and
     ``plugin_directory`` is created. See docs/openbao.md, which has a complete inventory for OpenBao.
   - >-
-    holdfast_node - installs a logrotate file for the audit logs, unless another logrotate file names them already. It deletes logs after 90
-    daily rotations. Change that number with ``holdfast_node_audit_log_days``, or set it to 0 to install no file.
+    holdfast_node - installs a logrotate file for the audit logs, unless another logrotate file names them already. It deletes logs only if
+    ``holdfast_node_audit_log_days`` names the number of days to keep. Set that to 0 to install no file.
   - holdfast_node - Vault validates a new configuration before the running server is stopped, as holdfast and OpenBao do.
   - >-
     playbooks - ``holdfast_tls_server_name`` is the name to expect in the servers' certificates. The inventory plugin has the option

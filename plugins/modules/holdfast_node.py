@@ -292,10 +292,10 @@ options:
     default: '[]'
   audit_log_days:
     description:
-      - The number of daily audit logs that logrotate keeps. V(0) installs no logrotate file.
+      - The number of daily audit logs that logrotate keeps. V(-1) keeps all, and V(0) installs no logrotate file.
       - The file is installed under systemd or with O(create_user). It leaves out logs that another logrotate file names.
     type: int
-    default: 90
+    default: -1
     version_added: 0.3.0
   service_manager:
     description: How the node is run. V(auto) uses systemd if it is PID 1, and a supervised process otherwise.
@@ -520,7 +520,7 @@ SPEC = {
     "seal": {"type": "json", "default": "{}", "no_log": True},
     **{name: {"type": "path", "no_log": False} for name in ("seal_key_src", "previous_seal_key_src")},
     "audit": {"type": "json", "default": "[]", "no_log": True},
-    "audit_log_days": {"type": "int", "default": 90},
+    "audit_log_days": {"type": "int", "default": -1},
     "service_manager": text("auto", "auto", "systemd", "process"),
     # Set by the action plugin: {version, extras, path, release, supervisor, tls, ca, looks}.
     # - path: missing until the archive is on this host.

@@ -45,6 +45,6 @@ holdfast_node_seal: "{{ holdfast_seal | default({}, true) }}"
 holdfast_node_seal_key_src: ""
 holdfast_node_previous_seal_key_src: ""
 holdfast_node_audit: "{{ holdfast_audit | default([], true) }}"
-holdfast_node_audit_log_days: 90
+holdfast_node_audit_log_days: -1
 holdfast_node_service_manager: auto
 holdfast_node_become: true

@@ -255,9 +255,10 @@ argument_specs:
         no_log: true
       holdfast_node_audit_log_days:
         type: int
-        description: The number of daily audit logs that logrotate keeps. V(0) installs no logrotate file. The file is installed
-          under systemd or with O(holdfast_node_create_user). It leaves out logs that another logrotate file names.
-        default: 90
+        description: The number of daily audit logs that logrotate keeps. V(-1) keeps all, and V(0) installs no logrotate
+          file. The file is installed under systemd or with O(holdfast_node_create_user). It leaves out logs that another
+          logrotate file names.
+        default: -1
       holdfast_node_service_manager:
         type: str
         description: How the node is run. V(auto) uses systemd if it is PID 1, and a supervised process otherwise.

@@ -89,6 +89,7 @@ def test_the_logrotate_file_follows_the_audit_devices(host: Host) -> None:
     for state, change in (("present", {"audit_log_days": 0}), ("present", {"audit": []}), ("absent", {})):
         host.run(**wish)
         assert f'\n"{log}" {{\n  su root root\n' in file.read_text()
+        assert "\n  rotate -1\n" in file.read_text(), "no log is deleted unless the operator asks for it"
         host.run(state, **{**wish, **change})
         assert not file.exists()
     file.write_text("# the administrator's own")
