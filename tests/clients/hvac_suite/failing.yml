@@ -20,3 +20,6 @@ there is no transit engine:
   - IntegrationTest.test_write_with_response
 there are no leases, and no pki engine:
   - TestSystemBackend.test_read_lease
+there is no mount type generic, the former name of kv:
+  - TestMount.test_secret_backend_manipulation
+  - TestSystemBackend.test_secret_backend_manipulation
