@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import R
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, KeyStoreError, MissingLibrary, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import TOKEN_USED, Forbidden, KeyStoreError, MissingLibrary, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME, tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
@@ -38,7 +38,20 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     word,
 )
 
+try:
+    from ansible.module_utils.secrets import register_secrets
+except ImportError:  # before ansible-core 2.22
+    register_secrets = None
+
 Spec = t.Dict[str, t.Dict[str, t.Any]]
+
+
+def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
+    """Keep secrets out of the module's result and the system log. ansible-core 2.22 masks only those that are registered."""
+    values = list(secrets)
+    module.no_log_values.update(values)
+    if register_secrets:
+        register_secrets(values)
 
 
 def env(*suffixes: str) -> tuple[t.Any, list[str]]:
@@ -139,7 +152,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
             raise KeyStoreError(f"{source} {fault_of(found, 'token')}: expected a single word, or JSON with root_token", missing="token")
     if token:
         token = word(token, "token")
-        module.no_log_values.add(token)
+        mask(module, [token])
     return Settings(
         token=token,
         ca_cert=params["ca_cert"],
@@ -156,13 +169,17 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
     )
 
 
-def from_environment(module: AnsibleModule) -> str:
-    """Return a note for a permission error if the token came from the environment, where it may be left over from another cluster."""
-    token = module.params.get("token")
-    if not token or module.params.get("token_file") or module.params.get("token_command"):
+def token_source(module: AnsibleModule) -> str:
+    """Return a note for a permission error that says where the token came from, or "" if there is none."""
+    params = module.params
+    if params.get("token_command"):
+        return f"; {TOKEN_USED} from the command {params['token_command'][0]}"
+    if params.get("token_file") and os.path.exists(params["token_file"]):
+        return f"; {TOKEN_USED} in {params['token_file']}"
+    if not params.get("token"):
         return ""
-    name = next((name for name in env("TOKEN")[1] if os.environ.get(name) == token), "")
-    return f"; the request used the token of the environment variable {name}" if name else ""
+    name = next((name for name in env("TOKEN")[1] if os.environ.get(name) == params["token"]), "")
+    return f"; {TOKEN_USED} of {f'the environment variable {name}' if name else 'the option token (in the playbooks: holdfast_token)'}"
 
 
 def awaited(module: AnsibleModule) -> str:
@@ -212,7 +229,7 @@ def shares_of(module: AnsibleModule) -> list[str]:
             f"{source} gives unseal keys that are encrypted or damaged{place}: each must be in hexadecimal or base64, one per line or "
             "as operator init prints them"
         )
-    module.no_log_values.update(found)
+    mask(module, found)
     return found
 
 
@@ -266,7 +283,7 @@ def run(module: AnsibleModule, action: t.Callable[[AnsibleModule], dict[str, t.A
     except MissingLibrary as exc:
         module.fail_json(msg=missing_required_lib(exc.library), exception=exc.trace)
     except Forbidden as exc:
-        module.fail_json(msg=f"{exc}{from_environment(module)}", **exc.details)
+        module.fail_json(msg=f"{exc}{token_source(module)}", **exc.details)
     except RaftError as exc:
         module.fail_json(msg=str(exc), **exc.details)
     else:

@@ -384,7 +384,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
             try:
                 observed = _observe_cluster(hosts, settings, patient=bool(work.restarting and not work.sealed))
             except Forbidden as exc:
-                problem = f"{exc}{_module.from_environment(module)}"
+                problem = f"{exc}{_module.token_source(module)}"
         if work.restarting or work.joining or params["recovery"]:
             preflight_checks.check_token(
                 work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_key_source(module)}")
@@ -561,7 +561,7 @@ def _keys(module: AnsibleModule) -> Keys:
             key_store = FileKeyStore(path)
             content = key_store.read()
             shares, token = shares_in(content), token_in(content) if content else None
-            module.no_log_values.update([*shares, *([token] if token else [])])
+            _module.mask(module, [*shares, *([token] if token else [])])
             return Keys(shares, "" if shares else f"{path} does not exist", token, key_store.interrupted() and not shares)
         shares = _module.shares_of(module)
     except KeyStoreError as exc:

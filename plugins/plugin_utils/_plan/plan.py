@@ -151,6 +151,11 @@ class Plan:
         """Return whether the data is in PostgreSQL. Raft then only elects the active server (ha_storage)."""
         return self.variables.text("holdfast_storage", "raft") != "raft"
 
+    @functools.cached_property
+    def has_config(self) -> bool:
+        """Return whether the inventory declares API objects, or paths to prune."""
+        return bool(self.variables.value("holdfast_config") or self.variables.value("holdfast_config_prune"))
+
     def api(self, kept: bool = False) -> Options:
         """Return the value for holdfast_api: the servers' URLs, the CA, and where to read the unseal keys and the token.
 
@@ -158,6 +163,8 @@ class Plan:
         """
         keys = self.paths.keys.together() if kept else self.paths.keys
         places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
+        if name := self.variables.text("holdfast_tls_server_name"):
+            places["tls_server_name"] = name
         return {"url": [member.url for member in self.members.values()], "ca_cert": self.paths.certificates.trusted, **places}
 
     def described(self) -> PlanResult:

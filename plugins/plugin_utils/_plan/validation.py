@@ -14,6 +14,8 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
@@ -26,6 +28,20 @@ SUPPORT_UNMANAGED = ("rolling_restart", "shrink", "recover_quorum")  # Of the pl
 def check_managed_servers(plan: Plan) -> str:
     """Refuse to install or remove servers that this collection does not manage."""
     return plan.foreign(installs=plan.playbook not in SUPPORT_UNMANAGED)
+
+
+def check_local_cluster(plan: Plan) -> str:
+    """Refuse a holdfast_local_dir that some hosts lack, or that is set for hosts which Ansible would reach over SSH."""
+    if not plan.variables.text("holdfast_local_dir"):
+        return ""
+    for host in plan.wanted:
+        for name in ("holdfast_local_dir", "ansible_connection"):
+            if not plan.hostvars[host].get(name):
+                return (
+                    f"holdfast_local_dir runs the servers on this machine, and the inventory has no {name} for {host}. Nothing was "
+                    "changed. Set holdfast_local_dir and ansible_connection: local for the whole group, in the inventory"
+                )
+    return ""
 
 
 def check_unique_settings(plan: Plan) -> str:
@@ -276,6 +292,32 @@ def check_snapshot_storage(plan: Plan) -> str:
     return f"{fault}. Nothing was changed" if fault else ""
 
 
+def check_config(plan: Plan) -> str:
+    """Refuse an invalid holdfast_config or holdfast_config_prune."""
+    variable = "holdfast_config"
+    try:
+        for entry in entries.parse(plan.variables.value(variable) or []):
+            if entry.is_mount:
+                mounts.declared(entry)
+        variable = "holdfast_config_prune"
+        paths = pruning.parse(plan.variables.names(variable))
+    except RaftError as exc:
+        return f"Nothing was changed, because {variable} is invalid: {exc}"
+    if paths and not plan.variables.has("holdfast_config"):
+        return (
+            f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. Nothing was changed. "
+            "If you want that, set holdfast_config to []"
+        )
+    return ""
+
+
+def check_config_is_set(plan: Plan) -> str:
+    """Refuse to run the playbook configure without a configuration, which would report success for a misplaced variable."""
+    if plan.variables.has("holdfast_config"):
+        return ""
+    return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
+
+
 def snapshot_given(plan: Plan) -> str:
     """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
     return plan.variables.path("holdfast_snapshot_file")
@@ -283,7 +325,8 @@ def snapshot_given(plan: Plan) -> str:
 
 BUILD = (check_managed_servers, check_unique_settings, check_ca_change_covers_all, check_pgp_keys_with_seal, check_seal_key_storage)
 RULES: dict[str, tuple[Rule, ...]] = {
-    "build": BUILD,
+    "build": (*BUILD, check_config),
+    "configure": (check_config, check_config_is_set),
     "grow": (*BUILD, check_ca_is_present),
     "upgrade": BUILD,
     "rotate_certificates": (
@@ -316,4 +359,4 @@ RULES: dict[str, tuple[Rule, ...]] = {
 
 def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
-    return next(filter(None, (rule(plan) for rule in RULES[plan.playbook])), "")
+    return next(filter(None, (rule(plan) for rule in (check_local_cluster, *RULES[plan.playbook]))), "")
