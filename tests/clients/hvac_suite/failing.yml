@@ -22,4 +22,3 @@ there are no leases, and no pki engine:
   - TestSystemBackend.test_read_lease
 there is no mount type generic, the former name of kv:
   - TestMount.test_secret_backend_manipulation
-  - TestSystemBackend.test_secret_backend_manipulation
