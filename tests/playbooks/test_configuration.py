@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import os
+import pathlib
 import re
 import sys
 import typing as t
@@ -95,8 +96,27 @@ def test_a_mount_is_tuned_but_never_replaced(server: SingleServer) -> None:
     assert settles(server, absent("sys/mounts/tuned"), absent("tuned/data/a"), allow_unmount=True)["deleted"] == ["sys/mounts/tuned"]
 
 
+def test_a_new_mount_may_have_a_separate_tune_entry(server: SingleServer) -> None:
+    mount = entry("sys/mounts/split", type="kv", config={"default_lease_ttl": None})
+    settles(server, mount, entry("sys/mounts/split/tune", max_lease_ttl="1h"))
+    assert server.request("GET", "sys/mounts/split/tune").json()["data"]["max_lease_ttl"] == 3600
+
+
+def test_a_policy_may_start_with_a_byte_order_mark(server: SingleServer) -> None:
+    settles(server, entry("sys/policies/acl/notepad", policy="\ufeff" + RULES.replace("\n", "\r\n")))
+
+
+def test_a_key_that_is_no_longer_declared_leaves_its_secret(server: SingleServer) -> None:
+    settles(server, entry("sys/mounts/keys", type="kv-v2"), entry("keys/data/a", data={"old": "1", "new": "2"}))
+    assert not apply(server, entry("keys/data/a", {"data": {"new": "3"}}))["changed"]
+    settles(server, entry("keys/data/a", data={"new": "2"}))
+    assert server.request("GET", "keys/data/a").json()["data"]["data"] == {"new": "2"}
+
+
 def test_a_kv_mount_is_upgraded(server: SingleServer) -> None:
     settles(server, entry("sys/mounts/grown", type="kv"), entry("grown/a", v="kept"))
+    with pytest.raises(ModuleFailed, match="cannot be pruned in the run that upgrades"):
+        apply(server, entry("sys/mounts/grown", type="kv-v2"), prune=["grown/metadata"], check=True)
     settles(server, entry("sys/mounts/grown", type="kv-v2"), entry("grown/data/b", data={"v": "new"}))
     assert server.request("GET", "grown/data/a").json()["data"]["data"] == {"v": "kept"}
 
@@ -112,6 +132,8 @@ def test_write_only_values_are_hidden_and_sent_again_on_request(server: SingleSe
     assert login(server, "people", "another-password")
     with pytest.raises(ModuleFailed, match=r"has no field pasword; did you mean password\?"):
         apply(server, entry("auth/people/users/ann", {"pasword": PASSWORD}, token_ttl="2h"))
+    with pytest.raises(ModuleFailed, match="has no field pass; check its spelling"):
+        apply(server, entry("auth/people/users/ann", {"pass": PASSWORD}), resend_write_only=True)
 
 
 def test_kv_secrets_are_compared_exactly_and_never_shown(server: SingleServer) -> None:
@@ -147,6 +169,7 @@ def test_an_ignored_field_fails_the_run_before_anything_is_deleted(server: Singl
         (entry("known/data/web", v="x"), "one level deeper"),
         (entry("sys/mounts/new"), "has no type"),
         (entry("sys/mounts/new", type="kv", max_lease_ttl="1h"), "belong in config"),
+        (entry("sys/mounts/new", type="kv", options={"verison": 2}), "did you mean version"),
         (entry("sys/policies/acl/NEVER", policy=RULES), "not case-sensitive"),
     ],
 )
@@ -172,6 +195,24 @@ def test_pruning_deletes_only_what_is_undeclared(server: SingleServer) -> None:
             apply(server, prune=[path])
 
 
+def test_an_empty_list_under_its_older_name_removes_the_policies(server: SingleServer) -> None:
+    settles(server, entry("sys/auth/older", type="approle"), entry("auth/older/role/web", token_policies=["admin"]))
+    settles(server, entry("auth/older/role/web", policies=[]))
+    assert not server.request("GET", "auth/older/role/web").json()["data"]["token_policies"]
+
+
+def test_an_object_that_the_token_cannot_see_does_not_count_as_absent(server: SingleServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    apply(server, entry("sys/mounts/unseen", type="kv"), entry("unseen/a", v="1"))
+    token = server.request("PUT", "auth/token/create", {"policies": ["default"]}).json()["auth"]["client_token"]
+    for path in ("unseen/a", "sys/mounts/unseen"):
+        with pytest.raises(ModuleFailed, match=f"cannot tell whether {path} exists"):
+            apply(server, absent(path), token=token, allow_unmount=True)
+    warnings: list[str] = []
+    monkeypatch.setattr(api_objects.QuietModule, "warn", lambda _module, text: warnings.append(text))
+    apply(server, absent("unsen/a"), absent("sys/mounts/gone"), absent("gone/a"))
+    assert [text.partition(",")[0] for text in warnings] == ["no mount serves unsen/a"]
+
+
 def test_a_limited_token_keeps_its_own_policy(server: SingleServer) -> None:
     rules = 'path "sys/policies/acl/*" { capabilities = ["create", "read", "update", "delete", "list"] }\n'
     rules += 'path "limited/*" { capabilities = ["read"] }'
@@ -183,6 +224,24 @@ def test_a_limited_token_keeps_its_own_policy(server: SingleServer) -> None:
     assert "sys/policies/acl/stale" in settles(server, entry("limited/a", v="1"), prune=["sys/policies/acl"], token=token)["deleted"]
     left = set(server.request("LIST", "sys/policies/acl").json()["data"]["keys"])
     assert left - {"default-ceiling"} == {"admin", "default", "holdfast-status", "root"}
+
+
+if LIVE:
+
+    @pytest.mark.live
+    def test_engines_that_return_their_settings_elsewhere_settle(tmp_path: pathlib.Path) -> None:
+        secret = {"password": PASSWORD, "verify_connection": False}
+        url = "postgresql://{{username}}:{{password}}@127.0.0.1:1/app"
+        with SingleServer(LIVE, tmp_path) as server:
+            settles(
+                server,
+                entry("sys/mounts/transit", type="transit"),
+                entry("sys/mounts/database", type="database"),
+                entry("transit/keys/app", type="aes256-gcm96"),
+                entry("transit/keys/app/config", auto_rotate_period="24h"),
+                entry("database/config/app", secret, plugin_name="postgresql-database-plugin", connection_url=url, username="bao"),
+            )
+            settles(server, entry("transit/keys/app/config", auto_rotate_period="48h", deletion_allowed=True))
 
 
 @pytest.mark.slow
@@ -201,6 +260,7 @@ def test_the_playbook_applies_the_example_of_the_manual(server: SingleServer) ->
     assert Api(server.url, login(server, "userpass", PASSWORD)).request("GET", "apps/data/web").ok
     assert "changed=0" in server.play("configure", "-e", "holdfast_force=true", **variables)
 
-    refusal = server.play("configure", fails=True, holdfast_config_prune=["auth/userpass/users"])
-    assert "would delete everything below auth/userpass/users" in refusal
+    for unset in ({}, {"holdfast_config": ""}):
+        refusal = server.play("configure", fails=True, holdfast_config_prune=["auth/userpass/users"], **unset)
+        assert "would delete everything below auth/userpass/users" in refusal
     assert "1 deleted" in server.play("configure", "-e", "holdfast_confirm=holdfast", holdfast_config=[absent("sys/mounts/apps")])

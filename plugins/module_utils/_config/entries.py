@@ -93,7 +93,7 @@ def parse(given: t.Any) -> list[Entry]:
     """Return the entries of a configuration. Raise RaftError for the first invalid one, without quoting its values."""
     if not isinstance(given, list):
         raise RaftError("it must be a list of entries such as {path: sys/mounts/apps, data: {type: kv-v2}}")
-    entries: list[Entry] = []
+    entries: dict[str, Entry] = {}
     numbers: dict[str, int] = {}
     for number, item in enumerate(given, 1):
         try:
@@ -102,8 +102,13 @@ def parse(given: t.Any) -> list[Entry]:
             raise RaftError(f"entry {number}: {exc}") from None
         if (first := numbers.setdefault(api_path(item["path"]), number)) != number:
             raise RaftError(f"entries {first} and {number} have the same path, {entry.path}; merge them")
-        entries.append(entry)
-    return entries
+        if other := entries.get(entry.path):  # One is a mount, and the other is its `tune` path.
+            if not (other.present and entry.present):
+                first = numbers[f"{entry.path}/tune" if other.present else entry.path]
+                raise RaftError(f"entries {first} and {number} have the same path, {entry.path}, and one is absent; remove the other")
+            entry = Entry(entry.path, merged(other.data, entry.data), merged(other.write_only, entry.write_only))
+        entries[entry.path] = entry
+    return list(entries.values())
 
 
 def _entry(item: t.Any) -> Entry:
@@ -134,7 +139,16 @@ def _fields(item: Fields, key: str, path: str) -> Fields:
     found = item.get(key)
     if found is not None and not isinstance(found, dict):
         raise RaftError(f"{key} of {path} must be a dictionary of fields")
+    if _has_joined_field(found):
+        raise RaftError(f"{key} of {path} has a field whose name includes its value; write NAME: VALUE, with a space after the colon")
     return found or {}
+
+
+def _has_joined_field(fields: t.Any) -> bool:
+    """Return whether a mapping has a key such as `password:one`. YAML reads that as a name without a value, and names are shown."""
+    return isinstance(fields, dict) and any(
+        bool(re.search("[:=]", str(name))) if value is None else _has_joined_field(value) for name, value in fields.items()
+    )
 
 
 def _secret_field(path: str, data: Fields) -> str:
@@ -149,6 +163,7 @@ def _policy(path: str, data: Fields) -> Fields:
         text = json.dumps(text)
     if not isinstance(text, str) or not text.strip():
         raise RaftError(f"{path} needs the field policy in data, as HCL or JSON")
+    text = text.removeprefix("\ufeff")  # Some editors start a file with a byte order mark, which servers refuse.
     try:
         tokens(text)
     except RaftError as exc:

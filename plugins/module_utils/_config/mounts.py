@@ -40,6 +40,16 @@ def read_table(client: Client) -> Table:
     return {**engines, **{f"auth/{path}": mount for path, mount in methods.items()}}
 
 
+def sees_all(client: Client) -> bool:
+    """Return whether `read_table` returns every mount to this client."""
+    try:
+        client.get("sys/mounts")
+        client.get("sys/auth")
+    except Forbidden:
+        return False
+    return True
+
+
 def prefix_of(entry: Entry) -> str:
     """Return the prefix of the paths that the mount `entry` serves."""
     return f"{entry.path.removeprefix('sys/').removeprefix('mounts/')}/"
@@ -66,6 +76,9 @@ def declared(entry: Entry) -> Fields:
             raise RaftError(f"{entry.path}: a mount has no field {name}{hint}")
         if name in NESTED and not isinstance(value, dict):
             raise RaftError(f"{entry.path}: {name} must be a dictionary")
+    for name in data.get("options", {}):  # Servers store any option, so the comparison cannot find this typing error.
+        if name != "version" and (hint := suggestion(str(name).lower(), ["version"])):
+            raise RaftError(f"{entry.path}: a mount has no option {name}{hint}")
     if version := KV_ALIASES.get(str(data.get("type"))):
         data.update(type="kv", options={**data.get("options", {}), "version": version})
     if "options" in data:  # Servers accept only text here.
@@ -108,7 +121,7 @@ def check(entry: Entry, table: Table) -> None:
 def apply(client: Client, entry: Entry, table: Table) -> None:
     """Enable a mount if it is missing, and tune the settings that differ."""
     data = declared(entry)
-    config = {name: str(value) if name.endswith("_ttl") else value for name, value in data.get("config", {}).items()}
+    config = {name: str(value or 0) if name.endswith("_ttl") else value for name, value in data.get("config", {}).items()}
     if prefix_of(entry) not in table:
         initial = {name: value for name, value in config.items() if name != "user_lockout_config"}  # Only `tune` accepts it.
         client.put(escaped(entry.path), {**data, "config": initial})

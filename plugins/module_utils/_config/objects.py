@@ -21,7 +21,7 @@ UPGRADING = "upgrading from non-versioned"  # A KV version 2 mount responds with
 NO_SUCH_PATH = re.compile(r"unsupported path|no handler for route")
 # Some engines report a missing object with the status 400 or 500.
 NO_SUCH_OBJECT = re.compile(r"not found|not exist|no such|unable to find|(not|n't)( been| yet)? (configured|set)|no .* configured")
-PARAMETER = re.compile(r"(?m)^ +(\w+) \([^)]*\)(?::|$)")  # A field in the help of a path, such as `token_ttl (duration)`.
+PARAMETER = re.compile(r"(?m)^ +(\w+) \([^)]*\)+(?::|$)")  # A field in the help of a path, such as `token_ttl (duration (sec))`.
 TYPO_SIMILARITY = 0.85
 KV2_SECTIONS = ("config", "data", "metadata")
 
@@ -75,12 +75,21 @@ def check(entry: Entry, table: mounts.Table) -> None:
 
 def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
     """Read an object and compare it with its entry."""
-    actual = read(client, waiter, entry.path)
+    actual = read(client, waiter, _source(entry, table))
     if is_secret(entry, table):
         return Change(entry, actual, _secret_differences(entry, actual, table) if actual is not None else (), secret=True)
     if actual is not None and "role_id" in entry.data and "role_id" not in actual and entry.path.startswith("auth/"):
         actual = {**actual, **(read(client, waiter, f"{entry.path}/role-id") or {})}  # AppRole returns it only there.
+    if actual is not None and isinstance(actual.get("connection_details"), dict):  # A database's connection is returned one level deeper.
+        actual = {**actual["connection_details"], **actual}
     return Change(entry, actual, values.differing(entry.data, actual) if actual is not None else ())
+
+
+def _source(entry: Entry, table: mounts.Table) -> str:
+    """Return the path that returns the fields of an entry. The settings of a transit key are returned with the key."""
+    prefix = mounts.containing(table, entry.path)
+    of_key = table.get(prefix, {}).get("type") == "transit" and re.fullmatch(r"keys/[^/]+/config", entry.path[len(prefix) :])
+    return entry.path.removesuffix("/config") if of_key and entry.present else entry.path
 
 
 def is_secret(entry: Entry, table: mounts.Table) -> bool:
@@ -95,13 +104,15 @@ def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> li
     if mounts.kv_version(table[mounts.containing(table, entry.path)]) == 1:
         return [name for name, value in entry.data.items() if name not in actual or actual[name] != value]
     stored, wanted = actual.get("data") or {}, entry.data.get("data") or {}
-    return ["data"] if any(key not in stored or stored[key] != value for key, value in wanted.items()) else []
+    undeclared = "data" in entry.data and set(stored) - set(entry.body["data"])
+    return ["data"] if undeclared or any(key not in stored or stored[key] != value for key, value in wanted.items()) else []
 
 
 def check_spelling(client: Client, entry: Entry) -> None:
     """Raise RaftError for a field that the path's help does not list, and that resembles a listed one.
 
     Servers ignore such a field silently. Other unlisted fields pass, because some paths accept fields that their help leaves out.
+    Auth methods list all their fields, so there a write-only field, which cannot be verified afterwards, must be listed.
     """
     try:
         listed = PARAMETER.findall(str(client.get(f"{escaped(entry.path)}?help=1").body.get("help")))
@@ -110,6 +121,8 @@ def check_spelling(client: Client, entry: Entry) -> None:
     for name in entry.body:
         if name not in listed and (hint := suggestion(name, listed, TYPO_SIMILARITY)):
             raise RaftError(f"{entry.path} has no field {name}{hint}")
+        if listed and name not in listed and name in entry.write_only and entry.path.startswith("auth/"):
+            raise RaftError(f"{entry.path} has no field {name}; check its spelling")
 
 
 def write(client: Client, waiter: Waiter, entry: Entry) -> None:

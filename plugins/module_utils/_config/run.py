@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 SHOWN_CHARACTERS = 200
+BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
 
 
 def destroys_data(entry: Entry) -> bool:
@@ -55,6 +56,7 @@ class Run:
         for entry in self._objects:
             objects.check(entry, future)
         self._check_names(future)
+        self._check_absent()
         of_mounts = [change for change in (mounts.compare(entry, self._table) for entry in self._mounts) if change.is_due]
         changes = [
             *(change for change in of_mounts if change.entry.present),
@@ -118,6 +120,17 @@ class Run:
                 table.pop(prefix, None)
         return table
 
+    def _check_absent(self) -> None:
+        """Check the absent entries for which no mount was found. Raise RaftError if the token may just be unable to see that mount."""
+        absent = {entry.path: mounts.prefix_of(entry) if entry.is_mount else entry.path for entry in self.entries if not entry.present}
+        unseen = [path for path, below in absent.items() if not (mounts.containing(self._table, below) or below.startswith(BUILT_IN))]
+        if unseen and not mounts.sees_all(self.client):
+            raise RaftError(f"this token cannot tell whether {unseen[0]} exists; give it a policy with read on sys/mounts and sys/auth")
+        declared: mounts.Table = {mounts.prefix_of(entry): {} for entry in self._mounts}
+        for path in unseen:
+            if not mounts.containing(declared, absent[path]):
+                self.warnings.append(f"no mount serves {path}, so nothing is deleted there; check its spelling, or remove its entry")
+
     def _check_names(self, table: mounts.Table) -> None:
         """Raise RaftError if two entries differ only in case where the server does not distinguish them."""
         seen: dict[str, str] = {}
@@ -138,7 +151,7 @@ class Run:
         """Return whether the mount of `path` already exists as `table` describes it."""
         prefix = mounts.containing(table, path)
         if not prefix:
-            return path.startswith(("sys/", "auth/token/"))
+            return path.startswith(BUILT_IN)
         return prefix in self._table and mounts.kv_version(self._table[prefix]) == mounts.kv_version(table[prefix])
 
     def _must_write(self, change: Change) -> bool:
@@ -165,10 +178,12 @@ class Run:
         """Return the deletions of undeclared objects."""
         paths: list[str] = []
         for directory in self.prune:
-            if not mounts.containing(table, directory) and not directory.startswith(("sys/", "auth/token/")):
+            if not mounts.containing(table, directory) and not directory.startswith(BUILT_IN):
                 raise RaftError(f"{directory} cannot be pruned, because no mount serves it; check its spelling")
             if self._is_served(directory, table):
                 paths += pruning.undeclared(self.client, self.waiter, directory, self.entries, table)
+            elif mounts.containing(table, directory) in self._table:
+                raise RaftError(f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune")
         own = pruning.own_policies(self.client) if POLICIES in self.prune else set()
         self.warnings += [f"{path} is not pruned, because the token of this run has that policy" for path in paths if path in own]
         return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own]

@@ -27,10 +27,15 @@ def differing(wanted: Fields, actual: Fields) -> list[str]:
     """Return the names of the fields in `wanted` that `actual` lacks, or has with another value.
 
     Servers leave out some fields that are empty. Such a field counts as equal, unless its name looks like a typing error.
+    They also leave out an older name, such as `policies` for `token_policies`, unless the object was written with it.
     """
 
     def matches(name: str, value: t.Any) -> bool:
-        return same(name, value, actual[name]) if name in actual else is_empty(value) and not suggestion(name, set(actual) - set(wanted))
+        if name in actual:
+            return same(name, value, actual[name])
+        if f"token_{name}" in actual:
+            return same(name, value, actual[f"token_{name}"])
+        return is_empty(value) and not suggestion(name, set(actual) - set(wanted))
 
     return [name for name, value in wanted.items() if not matches(name, value)]
 
@@ -47,7 +52,7 @@ def same(name: str, wanted: t.Any, actual: t.Any) -> bool:
         return _same_items(name, wanted, actual)
     if isinstance(actual, dict):
         given = _mapping(wanted)
-        return given is not None and not differing(given, actual) and all(is_empty(actual[key]) for key in set(actual) - set(given))
+        return given is not None and _same_mapping(given, actual)
     return _same_text(name, wanted, str(actual))
 
 
@@ -71,6 +76,17 @@ def _text(value: t.Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value).strip()
 
 
+def _same_mapping(wanted: Fields, actual: Fields) -> bool:
+    """Compare two mappings. In a mapping of texts, such as SSH extensions, a key counts even if its value is empty."""
+    if all(isinstance(value, str) for value in actual.values()) and set(wanted) != set(actual):
+        return False
+    for key in set(wanted) & set(actual):  # Servers do not split text at commas here.
+        pair = (wanted[key], actual[key])
+        if any(isinstance(value, list) for value in pair) and any(isinstance(value, str) and "," in value for value in pair):
+            return False
+    return not differing(wanted, actual) and all(is_empty(actual[key]) for key in set(actual) - set(wanted))
+
+
 def _same_text(name: str, wanted: t.Any, actual: str) -> bool:
     if isinstance(wanted, dict):
         return _mapping(actual) == wanted
@@ -78,6 +94,8 @@ def _same_text(name: str, wanted: t.Any, actual: str) -> bool:
         return _same_items(name, wanted, actual.split(","))
     if _text(wanted) == actual.strip():
         return True
+    if name == "userattr":  # The LDAP auth method stores it in lower case.
+        return _text(wanted).lower() == actual
     if name == "policy":
         try:
             return tokens(str(wanted)) == tokens(actual)
@@ -88,7 +106,9 @@ def _same_text(name: str, wanted: t.Any, actual: str) -> bool:
 
 
 def _same_items(name: str, wanted: t.Any, actual: t.Sequence[t.Any]) -> bool:
-    """Compare two lists as sets, because servers sort some fields and remove duplicates."""
+    """Compare two lists as sets, because servers sort some fields and remove duplicates. Database statements keep their order."""
+    if name.endswith("_statements"):
+        return [_text(item) for item in (wanted if isinstance(wanted, list) else [wanted]) if item] == [*filter(None, map(_text, actual))]
     items = wanted if isinstance(wanted, list) else [wanted] if isinstance(wanted, dict) else _text(wanted).split(",")
     if any(isinstance(item, (dict, list)) for item in actual):
         return len(items) == len(actual) and all(any(same(name, item, other) for other in actual) for item in items)

@@ -58,6 +58,10 @@ class RunVariables:
         """Return whether the variable is defined, even if it is empty."""
         return self._values.get(name) is not None
 
+    def has_list(self, name: str) -> bool:
+        """Return whether the variable is a list, even an empty one. Empty text, as from a lookup that found nothing, is not."""
+        return isinstance(self._values.get(name), list)
+
     def value(self, name: str) -> t.Any:
         """Return the raw value, or None if it is not set."""
         return self._values.get(name) or None

@@ -303,7 +303,7 @@ def check_config(plan: Plan) -> str:
         paths = pruning.parse(plan.variables.names(variable))
     except RaftError as exc:
         return f"Nothing was changed, because {variable} is invalid: {exc}"
-    if paths and not plan.variables.has("holdfast_config"):
+    if paths and not plan.variables.has_list("holdfast_config"):
         return (
             f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. Nothing was changed. "
             "If you want that, set holdfast_config to []"
@@ -313,7 +313,7 @@ def check_config(plan: Plan) -> str:
 
 def check_config_is_set(plan: Plan) -> str:
     """Refuse to run the playbook configure without a configuration, which would report success for a misplaced variable."""
-    if plan.variables.has("holdfast_config"):
+    if plan.variables.has_list("holdfast_config"):
         return ""
     return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
 
