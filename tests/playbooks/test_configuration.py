@@ -263,4 +263,5 @@ def test_the_playbook_applies_the_example_of_the_manual(server: SingleServer) ->
     for unset in ({}, {"holdfast_config": ""}):
         refusal = server.play("configure", fails=True, holdfast_config_prune=["auth/userpass/users"], **unset)
         assert "would delete everything below auth/userpass/users" in refusal
+    assert "it must be a list of entries" in server.play("configure", "-e", '{"holdfast_config": {"path": "a"}}', fails=True)
     assert "1 deleted" in server.play("configure", "-e", "holdfast_confirm=holdfast", holdfast_config=[absent("sys/mounts/apps")])

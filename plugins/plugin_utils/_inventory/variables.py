@@ -301,6 +301,7 @@ INCLUDED = {
     "recover_quorum": ("build", "snapshot"),
 }
 ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
+CHECKED_LATER = ("holdfast_config",)  # The plan validates these, with a message that shows the right form.
 PLAIN = (str, int, float, list, dict)
 PREFIX = "holdfast_"
 # Inventories that are older than these variables may use a similar name for something else, so that is never an error.
@@ -365,7 +366,7 @@ def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
         if like:
             found.append(f"there is no variable {name}; did you mean {like[0]}?")
     settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
-    plain = {name: value for name, value in values.items() if name in settings and _is_plain(value)}
+    plain = {name: value for name, value in values.items() if name in settings and name not in CHECKED_LATER and _is_plain(value)}
     for name, value in plain.items():
         setting = settings[name]
         spec = {name: {"type": setting.kind, **({"choices": list(setting.choices)} if setting.choices else {})}}
