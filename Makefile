@@ -319,4 +319,5 @@ else
 	$(BIN)/python -m bench
 	$(BIN)/python -m bench.raft_layer
 	$(BIN)/python -m bench.tokens
+	$(BIN)/python -m bench.scheduled_snapshots
 endif

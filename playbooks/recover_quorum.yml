@@ -205,6 +205,12 @@
         - not ansible_check_mode
         - holdfast_plan.recovery_warnings | length > 0
 
+    - name: Schedule the snapshots, also on hosts that were replaced
+      ansible.builtin.import_tasks: tasks/schedule.yml
+      when:
+        - inventory_hostname in holdfast_plan.starting
+        - not (ansible_check_mode or holdfast_plan.leave_sealed)
+
     - name: Show the recovered cluster
       ansible.builtin.import_tasks: tasks/show.yml
       when: not ansible_check_mode

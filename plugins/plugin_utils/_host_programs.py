@@ -47,6 +47,7 @@ def install_package(action: ActionBase, task_vars: t.Mapping[str, t.Any], name: 
     """Install a package on the action's host with the host's package manager. Raise RaftError if that fails."""
     task = action._task.copy()
     task.args = {"name": name, "state": "present", "update_cache": True}
+    task.environment = [*(task.environment or ()), {"NEEDRESTART_SUSPEND": "1"}]  # Restarting every server at once would seal the cluster.
     package = action._shared_loader_obj.action_loader.get(
         "ansible.builtin.package",
         task=task,

@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from . import cgroups
+from . import bucket, cgroups
 from .images import Failed, NoImages, image
 from .inside import NO_MACHINES
 from .lab import OURS
@@ -78,6 +78,10 @@ def main(words: list[str]) -> int:
     if not scenarios:
         print(*results, f"0 passed, 0 failed, {len(results)} skipped", sep="\n")
         return 0
+    if any(step.action == "schedule" for scenario in scenarios for step in scenario.steps) and not (
+        bucket.program() and shutil.which("rclone")
+    ):
+        sys.exit("scheduled snapshots need rclone, and micromamba or conda to install an S3 server")
     with tempfile.TemporaryDirectory(prefix="holdfast-hosts-") as work:
         packages = pathlib.Path(work) / "packages"
         packages.mkdir()

@@ -11,8 +11,9 @@ import threading
 import time
 import typing as t
 
+from .bucket import Bucket
 from .detector import Detector
-from .lab import OURS, Lab
+from .lab import NETWORK, OURS, Lab
 from .ledger import Span
 from .packages import THEIRS
 from .waits import Waits
@@ -43,6 +44,8 @@ class Actions:
         self._saved: dict[str, Span] = {}  # When each snapshot was saved, keyed by file name.
         self._origin = (Span(0, 0), Span(0, 0))  # When the cluster's data was saved, and when it was restored.
         self._waits = Waits()
+        self._bucket: Bucket | None = None
+        self._every = 0
         self.longest = Outage(0, 0)
 
     def hosts(self, hosts: dict[str, str]) -> None:
@@ -86,6 +89,28 @@ class Actions:
         for output in outputs:
             if not re.search(prints, output):
                 raise Unexpected(f"{command!r} did not print {prints!r} but {output!r}")
+
+    def schedule(self, every: int, keep: int, environment: dict[str, str] | None = None) -> None:
+        """Put a snapshot schedule into the inventory, with an S3 server as its target. `environment` overrides the right credentials."""
+        self._bucket, self._every = self._bucket or Bucket(self._lab.place / "s3", f"{NETWORK}1"), every
+        schedule = {"to": self._bucket.target, "every": every, "keep": keep, "environment": self._bucket.environment | (environment or {})}
+        self._lab.variables["holdfast_snapshot_schedule"] = schedule
+
+    def snapshots(self, count: int, kept: int, failover: bool = False) -> None:
+        """Wait for `count` scheduled snapshots, one in each interval. At most `kept` may stay. With `failover`, stop the leader first."""
+        assert self._bucket is not None
+        if failover:
+            leader = self._detector.leader(self._lab.url(self._lab.members[0]))
+            name = next(name for name in self._lab.members if self._lab.url(name) == leader)
+            self._lab.machines[name].shell("systemctl kill --signal KILL holdfast openbao vault", check=False)
+        intervals = self._bucket.intervals(count, timeout=(count + 2) * self._every)
+        if not all(0.9 * self._every <= seconds < 2 * self._every for seconds in intervals):
+            raise Unexpected(f"snapshots arrived after {intervals} s, instead of every {self._every} s")
+        time.sleep(5)  # The older ones are deleted after the new one is complete.
+        if len(self._bucket.times()) > kept:
+            raise Unexpected(f"more than {kept} snapshots were kept")
+        # A restore of the newest one must bring back the writes before its beginning.
+        self._saved["latest"] = Span(self._bucket.times()[-1] - time.time() + time.monotonic(), math.inf)
 
     def molecule(self, scenario: str) -> None:
         """Run a role's Molecule scenario on the current members."""
@@ -136,6 +161,8 @@ class Actions:
             raise Unexpected(f"{playbook} changed {play.changed} instead of {changed}:\n{play.output}")
         if not re.search(fails, " ".join(play.output.split())):
             raise Unexpected(f"{playbook} did not say {fails!r}:\n{play.output}")
+        if self._bucket and self._bucket.secret in play.output:
+            raise Unexpected(f"{playbook} showed the secret key of the S3 server:\n{play.output}")
         if kills and not killed:
             raise Unexpected(f"{playbook} ended before the leader was killed:\n{play.output}")
         most = self._detector.ledger.away(began)

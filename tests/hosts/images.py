@@ -11,7 +11,7 @@ import platform
 import shutil
 import subprocess
 
-PACKAGES = "systemd,systemd-sysv,dbus,openssh-server,python3,sudo,iproute2,procps,ca-certificates,needrestart,logrotate"
+PACKAGES = "systemd,systemd-sysv,dbus,openssh-server,python3,sudo,iproute2,procps,ca-certificates,needrestart,logrotate,python3-apt"
 ADMIN = "admin"
 SETUP = f"""
 useradd --create-home --shell /bin/bash {ADMIN}
@@ -19,7 +19,12 @@ echo '{ADMIN} ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/{ADMIN}
 install -d -m 700 -o {ADMIN} -g {ADMIN} /home/{ADMIN}/.ssh
 : > /etc/machine-id
 mv /var/cache/apt/archives/libssl3*.deb /srv/libssl3.deb  # for an update of it, without a way out
-: > /etc/apt/sources.list
+# A repository with the packages that the playbooks install.
+mkdir /srv/packages && cd /srv/packages
+apt-get update -qq && apt-get download -qq -o APT::Sandbox::User=root rclone bubblewrap
+apt-cache show --no-all-versions rclone bubblewrap | sed 's|^Filename: .*/|Filename: ./|' > Packages
+echo 'deb [trusted=yes] file:/srv/packages ./' > /etc/apt/sources.list
+rm -rf /var/lib/apt/lists/*
 apt-get clean
 """
 

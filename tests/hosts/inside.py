@@ -34,7 +34,9 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
             return NO_MACHINES
         for name, machine in lab.machines.items():
             if machine.running:
-                log = machine.shell("journalctl -n 20 --no-pager -o cat -u holdfast -u openbao -u vault", check=False).stdout
+                log = machine.shell(
+                    "journalctl -n 20 --no-pager -o cat -u holdfast -u openbao -u vault -u 'holdfast-snapshot*'", check=False
+                ).stdout
                 print(f"--- {name}:\n{log}")
         return 1
     report.write_text(str(actions.longest))

@@ -174,4 +174,5 @@ class Lab:
             "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # This file does not exist. Naming it hides this machine's configuration.
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",
+            "ANSIBLE_DIFF_ALWAYS": "true",
         }

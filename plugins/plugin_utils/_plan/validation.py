@@ -373,6 +373,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
         check_unique_settings,
         check_ca_is_present,
         check_snapshot_storage,
+        check_schedule,
     ),
     "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption, check_schedule),
     "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),

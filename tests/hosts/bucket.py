@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""An S3 server in the lab's network, and checks of the scheduled snapshots that arrive in it."""
+
+from __future__ import annotations
+
+import calendar
+import contextlib
+import itertools
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import time
+import typing as t
+
+from .packages import ROOT
+
+PORT = 9000
+COMPLETE = re.compile(r"(?m)^.*-(\w{8})-(\d{8}T\d{6}Z)\.snap\.sha256$")
+
+
+def _tools() -> tuple[t.Any, t.Any]:
+    sys.path.append(str(ROOT / "tools"))
+    return __import__("live_server"), __import__("s3_server")
+
+
+def program() -> str:
+    """Return the path of the S3 server's program, or "" if it cannot be installed. Call it once before the network is cut off."""
+    return str(_tools()[0].seaweedfs())
+
+
+class Bucket:
+    """A bucket on an S3 server that runs until the scenario ends."""
+
+    def __init__(self, home: pathlib.Path, address: str) -> None:
+        s3_server = _tools()[1]
+        self._running = contextlib.ExitStack()
+        endpoint = self._running.enter_context(s3_server.running(program(), home, PORT, address))
+        self.target = f":s3:{s3_server.BUCKET}/production"
+        self.environment: dict[str, str] = s3_server.credentials(endpoint)
+        self.secret: str = s3_server.SECRET_KEY
+
+    def rclone(self, *arguments: str) -> str:
+        environment = {"PATH": os.environ["PATH"], "RCLONE_CONFIG": os.devnull, "RCLONE_S3_NO_CHECK_BUCKET": "true", **self.environment}
+        return subprocess.run(["rclone", *arguments], env=environment, capture_output=True, text=True, check=True).stdout
+
+    def times(self) -> list[int]:
+        """Return the Unix times of the complete snapshots, oldest first."""
+        found = COMPLETE.findall(self.rclone("lsf", self.target))
+        return sorted(calendar.timegm(time.strptime(stamp, "%Y%m%dT%H%M%SZ")) for _cluster, stamp in found)
+
+    def intervals(self, count: int, timeout: float) -> list[int]:
+        """Wait for `count` more snapshots, and return the seconds before each. Raise TimeoutError if they do not arrive."""
+        seen, deadline = set(self.times()[-1:]), time.monotonic() + timeout
+        while len(seen) <= count:
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"{len(seen) - 1} of {count} snapshots arrived in {timeout:g} s")
+            time.sleep(1)
+            seen |= {moment for moment in self.times() if moment > min(seen)}
+        return [later - earlier for earlier, later in itertools.pairwise(sorted(seen))]
