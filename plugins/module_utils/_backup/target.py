@@ -36,6 +36,7 @@ DEFAULTS = {
     "RCLONE_RETRIES": "1",
     "RCLONE_LOW_LEVEL_RETRIES": "3",
     "RCLONE_S3_NO_CHECK_BUCKET": "true",
+    "RCLONE_S3_UPLOAD_CUTOFF": "4G",  # An upload in parts needs buffers, and leaves invisible parts behind if it is cut.
 }
 
 
