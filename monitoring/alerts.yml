@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Alert rules for Prometheus (docs/monitoring.md). Each cluster is one job, whose name begins with holdfast.
+# Only the series of the scheduled snapshots come from the node exporter, whose job may have any name.
 # The rules work with holdfast, OpenBao and Vault, except those with the label `only: holdfast`.
 #
 # OpenBao and Vault keep exporting the last value of a gauge that they no longer update, for example after losing leadership or removing
@@ -139,12 +140,26 @@ groups:
           description: Read its log, and make room for the audit log.
 
       - alert: HoldfastSnapshotOld
-        expr: time() - max by (job) (holdfast_snapshot_saved_timestamp_seconds{job=~"holdfast.*"}) > 26 * 3600
+        # This counts downloads, even if their upload fails. A cluster with scheduled snapshots has the next alert instead.
+        expr: >-
+          time() - max by (job) (holdfast_snapshot_saved_timestamp_seconds{job=~"holdfast.*"}) > 26 * 3600
+          unless on (job) (vault_core_unsealed{job=~"holdfast.*"} and on (cluster) holdfast_snapshot_interval_seconds{cluster!=""})
         for: 1h
         labels: {severity: warning, only: holdfast}
         annotations:
           summary: "Nobody has saved a snapshot of {{ $labels.job }} for more than a day"
           description: Run the playbook snapshot, and look at the job that should.
+
+      - alert: HoldfastSnapshotOverdue
+        # The snapshot job writes these series for the node exporter, so they have its job. The time is 0 until a snapshot is stored.
+        expr: >-
+          time() - max by (cluster) (holdfast_snapshot_stored_timestamp_seconds{cluster!=""})
+          > 2 * max by (cluster) (holdfast_snapshot_interval_seconds{cluster!=""})
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }} has stored no snapshot for more than twice its interval"
+          description: Run the playbook status, which quotes the error of the snapshot job.
 
       - alert: HoldfastCertificateEnds
         expr: holdfast_listener_certificate_expiry_timestamp_seconds{job=~"holdfast.*"} - time() < 14 * 86400

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Replaces the cluster's data with the snapshot holdfast_snapshot_file. In an AWX workflow, the default is the file that an earlier job saved.
+# With holdfast_restore_from, the snapshot comes from the target of holdfast_snapshot_schedule instead.
 # The current state is saved first in holdfast_snapshot_dir, unless holdfast_backup=false.
 #
 # For a snapshot with other keys, give its key file as holdfast_restore_shares_file. These keys are tried on the snapshot before anything is
@@ -42,6 +43,10 @@
         step: plan
       register: holdfast_plan
 
+    - name: Fetch the snapshot from the target of the schedule
+      ansible.builtin.import_tasks: tasks/restore/fetch.yml
+      when: holdfast_plan.source.snapshot | length > 0
+
     - name: Prepare the controller
       ansible.builtin.import_tasks: tasks/restore/prepare.yml
 
@@ -58,7 +63,7 @@
         token: "{{ holdfast_api.token or omit }}"
         token_file: "{{ holdfast_plan.restore_token.token_file }}"
         token_command: "{{ holdfast_plan.restore_token.token_command }}"
-        path: "{{ holdfast_plan.restored_file }}"
+        path: "{{ _hf_fetched.path | default(holdfast_plan.restored_file) }}"
         state: restored
         force: "{{ holdfast_plan.forced }}"
         leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"

@@ -15,6 +15,7 @@ import yaml
 
 MONITORING = Path(__file__).parents[2] / "monitoring"
 ALERTS = MONITORING / "alerts.yml"
+SNAPSHOT_JOB = re.compile(r'holdfast_snapshot_(stored_timestamp|interval)_seconds\{cluster!=""\}')
 
 
 def promtool(*arguments: str | Path, text: str = "") -> subprocess.CompletedProcess[str]:
@@ -39,5 +40,8 @@ def queries(job: str = "holdfast") -> list[str]:
 
 
 def selectors(query: str) -> list[str]:
-    """Return the series selectors in a query. Each has at least the label `job`."""
-    return re.findall(r"\w*\{[^}]*\}", query)
+    """Return the series selectors in a query. Each has at least the label `job`.
+
+    Those of the snapshot job are left out, because no server exports them.
+    """
+    return re.findall(r"\w*\{[^}]*\}", SNAPSHOT_JOB.sub("", query))

@@ -38,7 +38,9 @@ options:
     default: true
     version_added: 0.3.0
   read_metrics:
-    description: With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent elections.
+    description:
+      - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent elections, and
+        C(holdfast/snapshot) for the state of the scheduled snapshots.
     type: bool
     default: true
     version_added: 0.3.0

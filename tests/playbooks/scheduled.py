@@ -40,7 +40,8 @@ class ScheduledJob:
 
     def command(self, snapshot: bool = False) -> list[str]:
         """Write the job's settings, and return its command. With `snapshot`, it stores one even if none is due."""
-        settings = job.Settings(self.cluster, self.server.url, "", "", str(self.home / "state"), Schedule.parse(self.schedule))
+        ca = self.server.ca_cert.read_text() if self.server.ca_cert else ""
+        settings = job.Settings(self.cluster, self.server.url, ca, "", str(self.home / "state"), Schedule.parse(self.schedule))
         (self.home / job.SETTINGS).write_text(settings.text())
         (self.home / job.TOKEN).write_text(self.token)
         (self.home / job.REQUEST).unlink(missing_ok=True)

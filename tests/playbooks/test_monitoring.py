@@ -29,6 +29,7 @@ pytestmark = [
 ]
 HOSTS = ("n1", "n2", "n3")
 PATIENCE_S = 120
+FROM_NODE_EXPORTER = "Age of the newest stored snapshot"  # A local cluster has no snapshot job.
 DASHBOARD = json.loads((ROOT / "monitoring" / "dashboard.json").read_text())
 
 
@@ -153,7 +154,8 @@ def check_dashboard(prometheus: Prometheus, is_holdfast: bool, empty: t.Collecti
         target["expr"].replace("$job", job).replace("$__rate_interval", "1m")
         for panel in DASHBOARD["panels"]
         for target in panel["targets"]
-        if panel["title"] not in empty and (is_holdfast or "(holdfast only)" not in panel["title"] + target["legendFormat"])
+        if panel["title"] not in (*empty, FROM_NODE_EXPORTER)
+        and (is_holdfast or "(holdfast only)" not in panel["title"] + target["legendFormat"])
     ]
     queries += [selector for query in queries for selector in re.findall(r"\w*\{[^}]*\}", query)]
     eventually(lambda: [query for query in queries if not prometheus.query(query)], [])

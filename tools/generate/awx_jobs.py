@@ -150,6 +150,12 @@ JOBS = {
                 "holdfast_snapshot_file", "File", f"{FILE}; empty in a workflow: the snapshot that an earlier job saved.", required=False
             ),
             Question(
+                "holdfast_restore_from",
+                "Stored snapshot",
+                "Instead of a file: the name of a scheduled snapshot, a cluster ID for that cluster's newest one, or latest.",
+                required=False,
+            ),
+            Question(
                 "holdfast_restore_shares_file",
                 "Keys of the snapshot's cluster",
                 "The key file that was valid for the snapshot, if it differs from this cluster's.",

@@ -20,3 +20,8 @@ path "sys/ha-status" {
 path "sys/metrics" {
   capabilities = ["read"]
 }
+
+# The record of the scheduled snapshots.
+path "holdfast/snapshot" {
+  capabilities = ["read"]
+}

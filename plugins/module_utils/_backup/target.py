@@ -13,6 +13,7 @@ import contextlib
 import hashlib
 import json
 import os
+import pwd
 import re
 import subprocess
 import tempfile
@@ -48,9 +49,10 @@ class RcloneError(RaftError):
 
 
 class Target:
-    """A directory or remote that holds snapshots. Every method raises RaftError if rclone fails."""
+    """A directory or remote that holds snapshots. Every method raises RaftError if rclone fails. Root may run it as `account`."""
 
-    def __init__(self, schedule: Schedule) -> None:
+    def __init__(self, schedule: Schedule, account: pwd.struct_passwd | None = None) -> None:
+        self._account = account
         self.place = schedule.to
         self._given = schedule.environment
 
@@ -121,6 +123,10 @@ class Target:
     ) -> None:
         """Run rclone and pass its output to `write`. The credentials are in its environment, which other accounts cannot read."""
         inherited = {name: os.environ[name] for name in ("PATH", "HOME", "TMPDIR") if name in os.environ}
+        identity: dict[str, t.Any] = {}
+        if self._account:
+            user, group, inherited["HOME"] = self._account.pw_uid, self._account.pw_gid, self._account.pw_dir
+            identity = {"user": user, "group": group, "extra_groups": os.getgrouplist(self._account.pw_name, group), "cwd": "/"}
         with contextlib.ExitStack() as stack:
             errors = stack.enter_context(tempfile.TemporaryFile())
             try:
@@ -130,6 +136,7 @@ class Target:
                     stdin=subprocess.DEVNULL,
                     stdout=subprocess.PIPE,
                     stderr=errors,
+                    **identity,
                 )
             except FileNotFoundError:
                 raise RaftError("rclone is not installed; install the package rclone") from None

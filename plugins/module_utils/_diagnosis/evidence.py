@@ -11,6 +11,7 @@ import functools
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 
 Port = t.Literal["open", "refused", "silent"]
@@ -49,6 +50,8 @@ class Observation:
     - `probes`: by API address, including advertised addresses that differ from the given ones.
     - `leader_age`: seconds since the leader was elected. `lost_elections`: how often it has lost leadership since it started.
     - `token_ttl`: seconds until this run's token expires, unless it is periodic or never expires.
+    - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it is None, and
+      `snapshots_error` has the reason for a failure.
     """
 
     time: float
@@ -62,13 +65,16 @@ class Observation:
     lost_elections: int = 0
     leases: int = 0
     token_ttl: int | None = None
+    snapshots: Record | None = None
+    snapshots_error: str = ""
     not_checked: t.Sequence[str] = ()
 
     @classmethod
     def from_dict(cls, data: t.Mapping[str, t.Any]) -> Observation:
         """Rebuild an observation from the result of `dataclasses.asdict`."""
         view = data["view"] and ClusterView(**{**data["view"], "servers": tuple(Server(**row) for row in data["view"]["servers"])})
-        return cls(**{**data, "view": view, "probes": {url: Probe(**probe) for url, probe in data["probes"].items()}})
+        probes = {url: Probe(**probe) for url, probe in data["probes"].items()}
+        return cls(**{**data, "view": view, "probes": probes, "snapshots": data["snapshots"] and Record(**data["snapshots"])})
 
 
 @dataclasses.dataclass(frozen=True)
@@ -119,6 +125,7 @@ class Controller:
     - `key_holders`: people unseal the servers, and the playbooks do not.
     - `has_keys`: unseal keys or recovery keys are stored here, so the cluster has existed.
     - `in_database`: the data is in PostgreSQL, and Raft only elects the leader.
+    - `has_schedule`: the inventory asks for scheduled snapshots.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
     """
@@ -128,6 +135,7 @@ class Controller:
     key_holders: bool = False
     has_keys: bool = False
     in_database: bool = False
+    has_schedule: bool = False
     certificate_days: int = CERTIFICATE_DAYS
     missing_files: t.Sequence[str] = ()
     wrong_keys: t.Sequence[str] = ()

@@ -20,15 +20,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, lagging
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.risks import RECENT_ELECTION_S
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
 
 LISTENER_TIMEOUT_S = 5.0
 NO_METRICS = "{}: the token may not read sys/metrics. The playbook policies adds that permission to holdfast-status"
+NO_RECORD = f"the token may not read {record.PATH}. The playbook policies adds that permission to holdfast-status"
 
 
 def listener(url: str, settings: Settings) -> Probe:
@@ -78,8 +80,11 @@ def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], ti
     if leader is None:
         return observed
     observed = _with_replication(observed, view, cluster, nodes, timeout)
+    if not read_metrics:
+        return observed
+    observed = _with_snapshots(observed, Client(leader.url, cluster.settings))
     try:
-        return _with_metrics(observed, cluster.settings, nodes, leader) if read_metrics else observed
+        return _with_metrics(observed, cluster.settings, nodes, leader)
     except Forbidden:
         what = "free disk space" if leader.product == HOLDFAST.name else "the number of leases"
         return dataclasses.replace(observed, not_checked=[*observed.not_checked, NO_METRICS.format(f"{what} and frequent elections")])
@@ -100,6 +105,16 @@ def _with_replication(observed: Observation, view: ClusterView, cluster: Cluster
     servers = tuple(lagging(member) if member.api_address.rstrip("/") in behind else member for member in view.servers)
     probes = {url: dataclasses.replace(probe, behind=url in behind) for url, probe in observed.probes.items()}
     return dataclasses.replace(observed, view=dataclasses.replace(view, servers=servers), probes=probes)
+
+
+def _with_snapshots(observed: Observation, leader: Client) -> Observation:
+    """Add the record of the scheduled snapshots, or the reason why it cannot be read."""
+    try:
+        return dataclasses.replace(observed, snapshots=record.Record.parse(leader.get(record.PATH).data))
+    except NotFound:
+        return dataclasses.replace(observed, snapshots=record.Record())
+    except RaftError as exc:
+        return dataclasses.replace(observed, snapshots_error=NO_RECORD if isinstance(exc, Forbidden) else str(exc))
 
 
 def _with_metrics(observed: Observation, settings: Settings, nodes: t.Sequence[Node], leader: Node) -> Observation:

@@ -11,9 +11,11 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, on_host, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, Fault, on_host, playbook
 
 DAY_S = 86400
 MAX_CLOCK_SKEW_S = 10
@@ -161,3 +163,36 @@ def many_leases(evidence: Evidence) -> t.Iterator[Fault]:
     if evidence.observed.leases >= MANY_LEASES:
         remedy = "Find the client that keeps logging in, shorten its TTL, and revoke its leases with lease revoke -prefix"
         yield Fault("", f"the cluster has {evidence.observed.leases} leases", remedy)
+
+
+def _snapshot_remedy(evidence: Evidence) -> tuple[str, list[Command]]:
+    """Return the advice and the command for a snapshot job that stores nothing."""
+    unit = f"holdfast-snapshot-{file_safe(evidence.controller.cluster_name)}"
+    advice = f"Correct the cause, and run the job again. Its log is on the leader's host: journalctl -u '{unit}*'"
+    if evidence.controller.has_schedule or not evidence.has_inventory:
+        return advice, [playbook("snapshot_schedule")]
+    return f"{advice}. This inventory has no holdfast_snapshot_schedule: set it, or delete the secret {record.PATH} if no job runs", []
+
+
+def snapshot_overdue(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find scheduled snapshots that have stopped or never began. The leader's clock counts, since it gave them their times."""
+    known = evidence.observed.snapshots
+    if known is None:
+        return
+    if not known.every:
+        if evidence.controller.has_schedule:
+            cause = "the inventory has holdfast_snapshot_schedule, but no snapshot job has reported to this cluster"
+            yield Fault("", cause, "Install the job", [playbook("snapshot_schedule")])
+    elif known.is_overdue(evidence.observed.time + next((node.clock_offset or 0 for node in evidence.nodes if node.is_leader), 0)):
+        cause = f"no snapshot has been stored in {known.target}"
+        if known.stored:
+            cause += f" since {_date(known.stored)}, although one is due every {known.every} seconds"
+        error = f"The job's error: {known.error}" if known.error else "The job has reported no error, so its timer or token may be gone"
+        yield Fault("", f"{cause}. {error}", *_snapshot_remedy(evidence))
+
+
+def snapshot_failing(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a snapshot job whose last run has failed."""
+    known = evidence.observed.snapshots
+    if known and known.every and known.error:
+        yield Fault("", f"the last run of the snapshot job failed: {known.error}", *_snapshot_remedy(evidence))

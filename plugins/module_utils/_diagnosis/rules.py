@@ -95,6 +95,8 @@ RULES = (
     Rule("wrong_api_addr", "problem", _each(risks.wrong_api_addr), _OUTSIDE),
     Rule("clock_skew", "problem", _each(risks.clock_skew)),
     Rule("mixed_versions", "problem", risks.mixed_versions),
+    Rule("snapshot_overdue", "problem", risks.snapshot_overdue),
+    Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
     Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote")),
     Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),
     Rule("unknown_member", "warning", membership.unknown_member),

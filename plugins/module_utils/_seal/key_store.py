@@ -200,7 +200,8 @@ class FileKeyStore:
             owners = f"those of {', '.join(self.servers())}" if self.servers() else "maybe those of another cluster"
             return (
                 f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a place of its own, "
-                "with holdfast_home or another holdfast_cluster_name; move the file away only if the cluster that it belongs to is gone"
+                "with holdfast_home or another holdfast_cluster_name; move the file away only if the cluster that it belongs to is gone. "
+                "To bring that cluster back from a snapshot, keep the file, and see Rebuild a lost cluster in docs/scheduled-snapshots.md"
             )
         if os.path.lexists(self.path):
             return self._useless()

@@ -241,6 +241,12 @@ SETTINGS = {
         "timers. If it is not set, they stay as they are.",
         f"snapshot_schedule, {BUILD}, rotate_certificates, restore, rekey, status, clean",
     ),
+    "holdfast_restore_from": Setting(
+        "str",
+        "The snapshot to restore from the target of holdfast_snapshot_schedule: its name, a cluster ID for that cluster's newest "
+        "snapshot, or `latest`.",
+        "restore",
+    ),
     "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved.", "restore"),
     "holdfast_take_over": Setting(
         "bool",
@@ -323,6 +329,7 @@ ADDED_AFTER_0_2 = (
     "holdfast_old_keys_dir",
     "holdfast_recover_despite_quorum",
     "holdfast_release_checksum",
+    "holdfast_restore_from",
     "holdfast_rotate_seal_key",
     "holdfast_snapshot_schedule",
     "holdfast_status_hosts",

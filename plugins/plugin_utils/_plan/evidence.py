@@ -38,6 +38,7 @@ def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
         key_holders=plan.leave_sealed,
         has_keys=os.path.isfile(plan.paths.keys.shares_file),
         in_database=plan.in_database,
+        has_schedule=plan.schedule_state == "present",
         certificate_days=days,
         missing_files=missing_files(earlier["api"]),
         wrong_keys=earlier.get("wrong_keys", ()),
@@ -73,6 +74,12 @@ def uninspected(plan: Plan) -> list[str]:
     """Return the hosts that could not be inspected, each with the reason."""
     errors = {host: _report(plan, host).get("error") for host in plan.wanted}
     return [f"the disk, log and limits of {host}: {error}" for host, error in errors.items() if error]
+
+
+def unread_snapshots(evidence: Evidence) -> list[str]:
+    """Return the reason why the scheduled snapshots were not checked. A cluster without a schedule needs no such check."""
+    error = evidence.observed.snapshots_error
+    return [f"the scheduled snapshots: {error}"] if error and evidence.controller.has_schedule else []
 
 
 def needed_files(api: Options) -> list[str]:

@@ -42,6 +42,15 @@ class Retention(t.TypedDict):
     keep: int
 
 
+class SnapshotSource(t.TypedDict):
+    """The options of snapshot_fetch for a restore, and the host that runs it. `snapshot` is empty if the file is on the controller."""
+
+    snapshot: str
+    cluster_id: str
+    rebuilt: bool
+    host: str
+
+
 class PlanResult(t.TypedDict, total=False):
     """The plan that a playbook follows, in the variable holdfast_plan.
 
@@ -142,6 +151,7 @@ class PlanResult(t.TypedDict, total=False):
     directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
     restored_file: str
+    source: SnapshotSource
     restore_token: Options  # token_file and token_command
     dump_api: Options  # ca_cert, shares_file and shares_command for raft_dump
     other_shares: str  # the key file that belongs to the snapshot

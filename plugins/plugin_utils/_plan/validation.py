@@ -14,6 +14,7 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
 from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
@@ -165,13 +166,31 @@ def check_seal_key_rotation(plan: Plan) -> str:
 
 def check_snapshot_file(plan: Plan) -> str:
     """Refuse a restore without a snapshot file. In an AWX workflow, the file that an earlier job saved is the default."""
+    if plan.variables.text("holdfast_restore_from"):
+        return check_stored_snapshot(plan)
     path = snapshot_given(plan) or absolute(plan.variables.text("holdfast_result_snapshot"))
     if path and os.path.isfile(path):
         return ""
     found = sorted(glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*"))
     cause = f"There is no file {path} on this controller; nothing was restored. " if path else ""
     newest = f". The newest here is {found[-1]}" if found else ""
-    return f"{cause}Name the file of a snapshot: -e holdfast_snapshot_file=FILE{newest}"
+    stored = ". For a scheduled snapshot, use -e holdfast_restore_from=latest" if plan.schedule_state == "present" else ""
+    return f"{cause}Name the file of a snapshot: -e holdfast_snapshot_file=FILE{newest}{stored}"
+
+
+def check_stored_snapshot(plan: Plan) -> str:
+    """Refuse a holdfast_restore_from that cannot mean a snapshot at the schedule's target."""
+    wanted, keys = plan.variables.text("holdfast_restore_from"), plan.variables.path("holdfast_restore_shares_file")
+    if snapshot_given(plan):
+        return "holdfast_restore_from and holdfast_snapshot_file both name a snapshot; nothing was restored. Set only one of them"
+    if not plan.schedule:
+        return "holdfast_restore_from needs the target in holdfast_snapshot_schedule, which is not set. Nothing was restored"
+    if not choice.is_valid(wanted):
+        return (
+            f"holdfast_restore_from must be latest, a cluster ID, or a stored name such as {plan.name}-1a2b3c4d-20260101T020000Z.snap, "
+            f"and not {wanted}. Nothing was restored. For a file on the controller, use holdfast_snapshot_file"
+        )
+    return f"There is no file {keys} on this controller; nothing was restored" if keys and not os.path.exists(keys) else ""
 
 
 def check_restore_confirmation(plan: Plan) -> str:

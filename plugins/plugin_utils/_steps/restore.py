@@ -9,9 +9,10 @@ from __future__ import annotations
 import os
 import time
 
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice import LATEST
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
@@ -34,8 +35,10 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     directories = [plan.paths.snapshots] if backup or plan.in_database else []
     if others:
         directories += [plan.paths.old_keys, os.path.dirname(keys.shares_file)]
+    token = {"token_file": others, "token_command": []} if resumed else _token_options(api)
     return {
         "api": api,
+        "source": earlier["source"] if "source" in earlier else _source(plan, run_module, now, token),
         "kept_token": kept,
         "has_token": knows,
         "own_token": knows and keys.apart and not kept,
@@ -47,7 +50,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "replaces_keys": bool(others) and os.path.isfile(keys.shares_file) and not same_content(others, keys.shares_file),
         # An interrupted restore has already taken effect, so the cluster has the snapshot's keys and tokens.
         "resumed": resumed,
-        "restore_token": {"token_file": others, "token_command": []} if resumed else _token_options(api),
+        "restore_token": token,
         "unsealing": bool(others) and bool(now.get("sealed")) and not leader,
         "forced": bool(others) or variables.flag("holdfast_force"),
         "directories": [path for path in dict.fromkeys(directories) if path],
@@ -60,6 +63,24 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
             "shares_command": [] if others else api["shares_command"],
         },
     }
+
+
+def _source(plan: Plan, run_module: RunModule, info: ModuleResult, token: Options) -> SnapshotSource:
+    """Return which stored snapshot to fetch, and on which host. A standby is preferred, because the download needs disk space.
+
+    The cluster counts as rebuilt only if it provably rejects the keys that were given for the snapshot. After a restore it accepts them,
+    so a repeated run never turns to the snapshots of the empty cluster.
+    """
+    wanted, others = plan.variables.text("holdfast_restore_from"), plan.variables.path("holdfast_restore_shares_file")
+    nodes = sorted((node for node in info.get("nodes", ()) if node["reachable"]), key=lambda node: node["is_leader"])
+    hosts = [host for node in nodes for host, member in plan.members.items() if member.url == node["url"] and host in plan.play_hosts]
+    rebuilt = False
+    if wanted == LATEST and others:
+        keys = {"shares_file": others, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
+        proofs = run_module("raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys)
+        rebuilt = not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
+    identity = next((node["cluster_id"] for node in reversed(nodes) if node["cluster_id"]), "")
+    return {"snapshot": wanted, "host": [*hosts, *plan.play_hosts][0], "cluster_id": identity, "rebuilt": rebuilt}
 
 
 def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:

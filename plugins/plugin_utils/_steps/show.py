@@ -24,7 +24,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import gather, missing_files, needed_files, uninspected
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import (
+    gather,
+    missing_files,
+    needed_files,
+    uninspected,
+    unread_snapshots,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
@@ -51,7 +57,7 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     if plan.seal_key and not stored.seal_key:
         known["unproven_keys"] = [*known.get("unproven_keys", ()), f"the seal key: {plan.seal_key} is not on this controller"]
     evidence = gather(plan, info, {**plan.described(), **known})
-    unexplained = [problem for problem in summary.problems(diagnose(evidence)) if problem.rule != "unreachable"]
+    unexplained = [problem for problem in summary.problems(diagnose(evidence)) if problem.rule not in ("unreachable", "snapshot_overdue")]
     exists = summary.is_built(info, _run_facts(plan, {**plan.described(), "versions": []}, has_shell=False))
     wanted = exists and (unexplained or evidence.product != HOLDFAST.name) and plan.variables.flag("holdfast_status_hosts", True)
     return {**known, "inspecting": [server.name for server in evidence.servers if wanted and server.probe.port != "silent"]}
@@ -66,7 +72,9 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
     keys, key_fault = report_keys(plan, run_module, info)
     run = _run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
-    unchecked = [*info["not_checked"], *earlier.get("unproven_keys", ()), *uninspected(plan)] if plan.playbook == "status" else []
+    unchecked = []
+    if plan.playbook == "status":
+        unchecked = [*info["not_checked"], *unread_snapshots(evidence), *earlier.get("unproven_keys", ()), *uninspected(plan)]
     run = dataclasses.replace(run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program)
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.promtool import ALERTS, MONITORING, promtool, queries, rules, selectors
+from tests.promtool import ALERTS, MONITORING, SNAPSHOT_JOB, promtool, queries, rules, selectors
 
 _DAY = 86_400
 # Two hours of metrics from a healthy holdfast cluster, in one-minute steps, starting at time 0.
@@ -148,6 +148,19 @@ SHAPES = {
     "Vault with a token": (LEADER_ONLY, LEADER_ONLY_CASES),
 }
 
+# The snapshot job's series, for any product: the interval, the stored time on each host, and the alerts that fire.
+# No server has saved a snapshot for two days, which must raise no second alert.
+SCHEDULED = {
+    "on time": (900, ["0+60x120", "0+60x120"], set()),
+    "one is late": (3600, ["-1700x120"], set()),
+    "one host has an old value": (900, ["0+60x120", "1x120"], set()),
+    "every three days": (3 * _DAY, [f"{-2 * _DAY}x120"], set()),
+    "the first is being stored": (900, ["_x85 0x30"], set()),
+    "overdue": (900, ["60x120", "60x120"], {"SnapshotOverdue"}),
+    "never stored": (900, ["0x120"], {"SnapshotOverdue"}),
+    "no schedule": (0, [], {"SnapshotOld"}),
+}
+
 
 def _series(job: str, rows: dict[str, str]) -> list[dict[str, str]]:
     """Return promtool's input for one cluster. Series without an instance belong to server a."""
@@ -167,8 +180,9 @@ def test_every_alert_has_a_case_on_each_product_that_can_raise_it() -> None:
     def covered(cases: dict[str, tuple[dict[str, str], set[str]]]) -> set[str]:
         return {f"Holdfast{alert}" for _, firing in cases.values() for alert in firing}
 
-    assert covered(CASES) == {rule["alert"] for rule in rules()}
-    assert covered(OTHERS_CASES) == {rule["alert"] for rule in rules() if "only" not in rule["labels"]}
+    scheduled = {f"Holdfast{alert}" for _, _, firing in SCHEDULED.values() for alert in firing} - covered(CASES)
+    assert covered(CASES) | scheduled == {rule["alert"] for rule in rules()}
+    assert covered(OTHERS_CASES) | scheduled == {rule["alert"] for rule in rules() if "only" not in rule["labels"]}
     assert covered(OTHERS_CASES) - covered(LEADER_ONLY_CASES) == {"HoldfastSealed"}
 
 
@@ -184,6 +198,29 @@ def test_alerts_fire_and_stay_quiet(shape: str, tmp_path: Path) -> None:
         series += _series(f"holdfast: {name}", well | changed)
         query = f'group by (alertname) (ALERTS{{job="holdfast: {name}",alertstate="firing"}})'
         checks.append(_expect(query, [f'{{alertname="Holdfast{alert}"}}' for alert in firing]))
+    _check(series, checks, tmp_path)
+
+
+@pytest.mark.slow
+def test_scheduled_snapshots_have_their_own_alert(tmp_path: Path) -> None:
+    series, checks = [], []
+    for name, (interval, hosts, firing) in SCHEDULED.items():
+        own = {f'vault_core_unsealed{{cluster="{name}"}}': "1x120"}
+        series += _series(f"holdfast: {name}", own | CASES["no snapshot"][0])
+        for host, stored in enumerate(hosts):
+            labels = f'_seconds{{instance="{host}",cluster="{name}"}}'
+            rows = {"stored_timestamp": stored, "interval": f"{interval}x120"}
+            series += _series("node", {f"holdfast_snapshot_{key}{labels}": row for key, row in rows.items()})
+        alerts = (
+            f'ALERTS{{{label},alertstate="firing"}}' for label in (f'job="holdfast: {name}"', f'cluster="{name}"')
+        )
+        query = f"group by (alertname) ({' or '.join(alerts)})"
+        checks.append(_expect(query, [f'{{alertname="Holdfast{alert}"}}' for alert in firing]))
+    _check(series, checks, tmp_path)
+
+
+def _check(series: list[dict[str, str]], checks: list[dict[str, Any]], tmp_path: Path) -> None:
+    """Evaluate the alert rules on these series, and assert that promtool's checks pass."""
     tests = [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]
     (tmp_path / "cases.json").write_text(json.dumps({"rule_files": [str(ALERTS)], "tests": tests}))
     done = promtool("test", "rules", tmp_path / "cases.json")
@@ -218,4 +255,4 @@ def test_the_dashboard_marks_exactly_the_queries_that_need_holdfast() -> None:
     for panel in dashboard["panels"]:
         for target in panel["targets"]:
             marked = "(holdfast only)" in panel["title"] + target["legendFormat"]
-            assert marked == ("holdfast_" in target["expr"]), panel["title"]
+            assert marked == ("holdfast_" in SNAPSHOT_JOB.sub("", target["expr"])), panel["title"]

@@ -10,6 +10,7 @@ import shlex
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell, playbook
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import RULES, diagnose, failure_tolerance
@@ -49,6 +50,14 @@ def untrusted(error: str, **probe: object) -> dict[str, object]:
 
 def advertising(address: str, port: str = "open") -> dict[str, object]:
     return {"n3": {"member": {"api_address": address}}, "observed": {"probes": {address: Probe(port)}}}
+
+
+def scheduled(record: Record | None, has_schedule: bool = True) -> dict[str, object]:
+    return {"observed": {"snapshots": record}, "controller": {"has_schedule": has_schedule}}
+
+
+def stored(age: int, error: str = "") -> Record:
+    return Record(every=3600, stored=int(NOW) - age, error=error)
 
 
 # The facts, the findings as "rule server", and the beginning of each command.
@@ -246,6 +255,19 @@ CASES = {
     "a disk is full": ({"n3": {**BEHIND, "probe": {"free_bytes": 0}}}, ["disk_full n3"], []),
     "a full disk has stopped the server": ({"n3": {**STOPPED, "report": {"free_bytes": 0}}}, ["disk_full n3"], ["build"]),
     "leases pile up": ({"observed": {"leases": 300_000}}, ["many_leases "], []),
+    "no schedule": (scheduled(Record(), has_schedule=False), [], []),
+    "the record of the snapshots was not read": (scheduled(None), [], []),
+    "one snapshot is late": (scheduled(stored(7100)), [], []),
+    "snapshots have stopped": (scheduled(stored(7300)), ["snapshot_overdue "], ["snapshot_schedule"]),
+    "snapshots have stopped, and the inventory has no schedule": (scheduled(stored(7300), False), ["snapshot_overdue "], []),
+    "no snapshot job has run": (scheduled(Record()), ["snapshot_overdue "], ["snapshot_schedule"]),
+    "no snapshot was ever stored": (scheduled(Record(every=3600, error="403")), ["snapshot_overdue "], ["snapshot_schedule"]),
+    "one snapshot has failed": (scheduled(stored(4000, "403")), ["snapshot_failing "], ["snapshot_schedule"]),
+    "snapshots look old by the controller's clock": (
+        {**scheduled(stored(9000)), **{name: {"node": {"clock_offset": -8000}} for name in URL}},
+        [],
+        [],
+    ),
 }
 
 

@@ -14,6 +14,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 
 SAME = {"a": {"holdfast_node_id": "x"}, "b": {"holdfast_node_id": "x"}}
 ROTATE = {"holdfast_rotate_seal_key": "yes", "holdfast_seal": {"static": {}}}
+STORED = {"holdfast_restore_from": "latest", "holdfast_snapshot_schedule": {"to": "/mnt/backups"}}
 ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("build", {}, ""),
     ("build", {"limit": ["n1"]}, ""),
@@ -50,6 +51,12 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("restore", {}, "Name the file of a snapshot: -e holdfast_snapshot_file=FILE"),
     ("restore", {"holdfast_snapshot_file": "/no.snap"}, "There is no file /no.snap on this controller; nothing was restored. Name"),
     ("restore", {"holdfast_result_snapshot": __file__}, ""),
+    ("restore", STORED, ""),
+    ("restore", {**STORED, "holdfast_restore_from": ""}, "use -e holdfast_restore_from=latest"),
+    ("restore", {**STORED, "holdfast_restore_from": "yesterday.snap"}, "must be latest, a cluster ID, or a stored name"),
+    ("restore", {**STORED, "holdfast_snapshot_schedule": False}, "needs the target in holdfast_snapshot_schedule"),
+    ("restore", {**STORED, "holdfast_snapshot_file": __file__}, "Set only one of them"),
+    ("restore", {**STORED, "holdfast_restore_shares_file": "/no.json"}, "There is no file /no.json"),
     ("restore", {"holdfast_snapshot_file": __file__, "holdfast_confirm": "other"}, "This is the cluster holdfast, not other"),
     ("clean", {}, "All data of the cluster holdfast would be lost; to confirm, set holdfast_clean=holdfast"),
     ("clean", {"holdfast_clean": 2026, "holdfast_cluster_name": "2026"}, ""),

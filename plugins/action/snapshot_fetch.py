@@ -1,0 +1,66 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Action plugin of snapshot_fetch: copies the snapshot that the module has downloaded to the controller."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import tempfile
+import time
+
+from ansible import constants
+from ansible.errors import AnsibleError
+from ansible.plugins.action import ActionBase
+from ansible.utils.hashing import secure_hash
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.modules.snapshot_fetch import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import install_package
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """Transfers the file as the login user. With `become`, Ansible's own fetch would read all of it into memory."""
+
+    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
+        result: Values = super().run(tmp, task_vars)
+        _result, options = self.validate_argument_spec(argument_spec=SPEC)
+        try:
+            return {**result, **self._run(options, task_vars or {})}
+        except RaftError as exc:
+            return {**result, "failed": True, "msg": str(exc)}
+        finally:
+            self._remove_tmp_path(self._connection._shell.tmpdir, force=True)
+
+    def _run(self, options: Values, task_vars: Values) -> Values:
+        done = self._download(options, task_vars)
+        if done.get("needs") and not self._task.check_mode:
+            install_package(self, task_vars, "rclone")
+            done = {**self._download(options, task_vars), "changed": True}
+        if done.get("needs"):
+            raise RaftError("rclone is not on the PATH of this host, so the stored snapshots cannot be listed. Install the package rclone")
+        if done.get("failed"):
+            return done
+        # Ansible deletes this directory when the playbook ends.
+        path = os.path.join(tempfile.mkdtemp(dir=constants.DEFAULT_LOCAL_TMP), done["file"])
+        try:
+            self._connection.fetch_file(done["path"], path)
+        except (AnsibleError, OSError) as exc:
+            raise RaftError(f"{done['file']} cannot be copied to {path} on the controller; check the free space there: {exc}") from exc
+        if secure_hash(path, hashlib.sha256) != done["sha256"]:
+            raise RaftError(f"{done['file']} was damaged on its way to the controller. Nothing was changed; run again")
+        return {**done, "path": path}
+
+    def _download(self, options: Values, task_vars: Values) -> Values:
+        given = {
+            "environment": Schedule.parse(options["schedule"]).environment,
+            "directory": self._connection._shell.tmpdir or self._make_tmp_path(),
+            "now": time.time(),  # A new host whose clock is behind would ignore the newest snapshots.
+        }
+        arguments = {**options, "schedule": {"to": options["schedule"]["to"]}, "_given": json.dumps(given)}
+        return dict(self._execute_module("holdfast.raft.snapshot_fetch", arguments, task_vars=task_vars))

@@ -1,0 +1,166 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: snapshot_fetch
+short_description: Fetch a scheduled snapshot from its target to the controller
+version_added: 0.3.0
+description:
+  - Chooses one of the snapshots that M(holdfast.raft.snapshot_job) has stored, downloads it on the host, and copies it to the controller.
+    The controller needs no access to the target.
+  - Compares the file with its stored checksum on the host and again on the controller. Memory use does not depend on its size.
+  - The file on the controller is temporary, and is deleted when the playbook ends. The copy on the host is deleted at once. Check mode
+    fetches the snapshot too.
+  - Installs rclone from the host's distribution if it is missing. With root, rclone runs under the account of the snapshot job.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes
+attributes:
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+options:
+  cluster_name:
+    description: The name of the cluster that stored the snapshots.
+    type: str
+    required: true
+  schedule:
+    description: The schedule, as for M(holdfast.raft.snapshot_job). Only C(to) and C(environment) are used.
+    type: dict
+    required: true
+  snapshot:
+    description:
+      - The name of a stored file, a cluster ID for the newest snapshot of that cluster, or V(latest).
+      - V(latest) fails with a list if the snapshots of several cluster IDs come into question.
+    type: str
+    default: latest
+  cluster_id:
+    description: The ID of the running cluster.
+    type: str
+    default: ""
+  rebuilt:
+    description: Whether the running cluster replaces a lost one. Its own snapshots are then never V(latest).
+    type: bool
+    default: false
+  _given:
+    description: Internal. The action plugin passes the target's credentials here.
+    type: str
+seealso:
+  - module: holdfast.raft.raft_snapshot
+"""
+
+EXAMPLES = r"""
+- name: Fetch the newest snapshot of the cluster with this ID
+  holdfast.raft.snapshot_fetch:
+    cluster_name: production
+    schedule: "{{ holdfast_snapshot_schedule }}"
+    snapshot: 1a2b3c4d
+  become: true
+  run_once: true
+  register: fetched
+"""
+
+RETURN = r"""
+file:
+  description: The name of the snapshot at the target.
+  returned: success
+  type: str
+  sample: production-1a2b3c4d-20260101T020000Z.snap
+path:
+  description: The temporary file on the controller.
+  returned: success
+  type: str
+  sample: /home/ann/.ansible/tmp/ansible-local-1/tmp2/production-1a2b3c4d-20260101T020000Z.snap
+sha256:
+  description: The checksum of the file.
+  returned: success
+  type: str
+  sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
+"""
+
+import contextlib
+import json
+import os
+import pathlib
+import pwd
+import shutil
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice, job, timer
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+
+SPEC: dict[str, dict[str, t.Any]] = {
+    "cluster_name": {"type": "str", "required": True},
+    "schedule": {"type": "dict", "required": True},
+    "snapshot": {"type": "str", "default": "latest"},
+    "cluster_id": {"type": "str", "default": ""},
+    "rebuilt": {"type": "bool", "default": False},
+}
+
+
+def job_account() -> pwd.struct_passwd | None:
+    """Return the snapshot job's account if this process can switch to it. A network file system may deny access to root."""
+    with contextlib.suppress(KeyError):
+        return pwd.getpwnam(timer.ACCOUNT) if os.geteuid() == 0 else None
+    return None
+
+
+def download(params: t.Mapping[str, t.Any], given: t.Mapping[str, t.Any]) -> dict[str, str]:
+    """Download the chosen snapshot into the task's temporary directory, as a file that the login user can read."""
+    target = Target(Schedule.parse({**params["schedule"], "environment": given["environment"]}), job_account())
+    files = target.files()
+    try:
+        name = choice.choose(files, params["cluster_name"], params["snapshot"], given["now"], params["cluster_id"], params["rebuilt"])
+    except Refused as exc:
+        advice = (
+            "Name a snapshot or a cluster ID (in the playbook restore: holdfast_restore_from)"
+            if files
+            else "Check `to` in the schedule, and that a directory is mounted"
+        )
+        raise Refused(f"In {target.place}, {exc}. Nothing was changed. {advice}") from exc
+    directory = pathlib.Path(given["directory"])
+    path = directory / f"holdfast-{file_safe(params['cluster_name'])}.fetched"
+    for left in directory.parent.glob(f"ansible-tmp-*/{path.name}"):  # A killed run could not delete its copy.
+        with contextlib.suppress(OSError):
+            left.unlink()
+    disk = shutil.disk_usage(directory)
+    if disk.free - files[name.file] < min(job.RESERVED_BYTES, job.RESERVED_SHARE * disk.total):
+        raise RaftError(
+            f"{directory.parent} on this host has too little free space for {name.file} ({files[name.file]} bytes). Free some, or set "
+            "ansible_remote_tmp to a directory on another disk"
+        )
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:
+        os.fchown(stream.fileno(), directory.stat().st_uid, -1)
+        return {"file": name.file, "path": str(path), "sha256": target.download(name.file, stream.write)}
+
+
+def main() -> None:
+    module = AnsibleModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
+    if not module.params["_given"]:
+        module.fail_json(msg="snapshot_fetch needs its action plugin: call it as holdfast.raft.snapshot_fetch")
+    if not module.get_bin_path("rclone"):
+        module.exit_json(changed=False, needs="rclone")
+    try:
+        module.exit_json(changed=False, **download(module.params, json.loads(module.params["_given"])))
+    except RaftError as exc:
+        module.fail_json(msg=str(exc))
+    except OSError as exc:
+        module.fail_json(msg=f"the snapshot cannot be downloaded on this host: {exc}")
+
+
+if __name__ == "__main__":
+    main()

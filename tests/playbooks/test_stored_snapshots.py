@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The playbooks status and restore with snapshots that the real job has stored."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import pathlib
+import shutil
+import sys
+import typing as t
+
+import live_server
+import pytest
+import s3_server
+from local_cluster import ROOT, LocalCluster, free_base
+from scheduled import ScheduledJob, needs_rclone
+from single_server import HOLDFAST, Api, SingleServer
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+
+pytestmark = [pytest.mark.slow, needs_rclone]
+LIVE = os.environ.get("BAO_BIN", "")
+PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *([pytest.param(LIVE, marks=pytest.mark.live, id="live")] if LIVE else [])]
+
+
+def play(stored: ScheduledJob, playbook: str, *arguments: str, fails: bool = False, **variables: t.Any) -> str:
+    """Run a playbook for the job's server, without systemd or root."""
+    given = {
+        "holdfast_snapshot_schedule": stored.schedule,
+        "holdfast_node_service_manager": "process",
+        "holdfast_node_become": False,
+        "holdfast_status_hosts": False,
+        "ansible_python_interpreter": sys.executable,
+        "ansible_remote_tmp": stored.home / "remote",
+    }
+    return stored.server.play(playbook, *arguments, fails=fails, **{**given, **variables})
+
+
+def write(server: Api, value: str) -> None:
+    server.request("POST", "sys/mounts/kv", {"type": "kv"})
+    server.request("POST", "kv/a", {"v": value}).raise_for_status()
+
+
+def read(server: Api) -> str:
+    return str(server.request("GET", "kv/a").json()["data"]["v"])
+
+
+@pytest.fixture(params=PRODUCTS)
+def stored(request: pytest.FixtureRequest, tmp_path: pathlib.Path) -> t.Iterator[ScheduledJob]:
+    """Provide the job of a server that has stored one snapshot, in which `kv/a` is "kept"."""
+    with SingleServer(request.param, tmp_path / "server") as server:
+        found = ScheduledJob(server, tmp_path / "job", {"to": str(tmp_path / "store")})
+        write(server, "kept")
+        found.run()
+        yield found
+
+
+def test_status_fails_for_an_overdue_snapshot_until_one_is_restored(stored: ScheduledJob, tmp_path: pathlib.Path) -> None:
+    server, known = stored.server, stored.record
+    write(server, "later")
+    server.request("PUT", record.PATH, dataclasses.asdict(dataclasses.replace(known, stored=known.stored - 9000, error="no bucket")))
+    said = play(stored, "status", fails=True)
+    assert "The job's error: no bucket" in said
+    assert "holdfast.raft.snapshot_schedule" in said
+
+    said = play(stored, "restore", holdfast_restore_from="latest")
+    assert f"the snapshot to restore is {known.file}" in said
+    assert "problem:" not in said  # The restored record knows of no stored snapshot.
+    assert read(server) == "kept"
+    assert {path.parent.name for path in tmp_path.rglob("*") if path.suffix in (".snap", ".fetched")} == {"store", "snapshots"}
+
+
+@pytest.mark.gate
+def test_status_with_an_older_policy_or_without_a_record(stored: ScheduledJob) -> None:
+    server, policy = stored.server, (ROOT / "playbooks" / "files" / "policies" / "status.hcl").read_text()
+    server.request("PUT", "sys/policies/acl/status", {"policy": policy.replace(record.PATH, "other")}).raise_for_status()
+    token = server.request("POST", "auth/token/create", {"policies": ["status"]}).json()["auth"]["client_token"]
+    assert "not checked: the scheduled snapshots: the token may not read" in play(stored, "status", holdfast_token=token)
+    assert "scheduled snapshots" not in play(stored, "status", holdfast_token=token, holdfast_snapshot_schedule=None)
+    server.request("PUT", "sys/policies/acl/status", {"policy": policy}).raise_for_status()
+    assert "scheduled snapshots" not in play(stored, "status", holdfast_token=token)
+    server.request("DELETE", "sys/mounts/holdfast").raise_for_status()
+    assert "no snapshot job has reported" in play(stored, "status", holdfast_token=token, fails=True)
+    assert "is healthy" in play(stored, "status", holdfast_token=token, holdfast_snapshot_schedule=None)
+
+
+@pytest.mark.gate
+def test_check_mode_and_a_damaged_snapshot_change_nothing(stored: ScheduledJob, tmp_path: pathlib.Path) -> None:
+    write(stored.server, "later")
+    file, left = stored.record.file, stored.home / "remote" / "ansible-tmp-killed" / "holdfast-holdfast.fetched"
+    left.parent.mkdir(parents=True)
+    left.touch()
+    assert f"the snapshot to restore is {file}" in play(stored, "restore", "--check", holdfast_restore_from="latest")
+    (tmp_path / "store" / file).write_bytes(b"damaged")
+    assert "does not match its checksum" in play(stored, "restore", holdfast_restore_from=file, fails=True)
+    assert read(stored.server) == "later"
+    assert not list(tmp_path.rglob("*.fetched"))
+
+
+class Leader(Api):
+    """The leader of a local cluster, with the token in `keys`, as the server of a ScheduledJob."""
+
+    def __init__(self, cluster: LocalCluster, keys: pathlib.Path) -> None:
+        super().__init__(cluster.url("n1"), json.loads(keys.read_text())["root_token"], cluster.ca_cert)
+        self.url = self.request("GET", "sys/leader").json()["leader_address"]
+
+    def options(self, **more: object) -> dict[str, t.Any]:
+        return {"url": [self.url], "token": self.token, "ca_cert": str(self.ca_cert), **more}
+
+    def store(self, home: pathlib.Path, schedule: dict[str, t.Any]) -> str:
+        """Run the snapshot job once, and return the name of the stored file."""
+        found = ScheduledJob(t.cast(SingleServer, self), home, schedule, "local")
+        found.run(snapshot=True)
+        return found.record.file
+
+
+@pytest.mark.gate
+@pytest.mark.parametrize("program", PRODUCTS)
+@pytest.mark.parametrize("seal", [None, {"static": {}}], ids=["shamir", "static"])
+def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: str, tmp_path: pathlib.Path) -> None:
+    """Follow "Rebuild a lost cluster" in docs/scheduled-snapshots.md."""
+    if not (weed := live_server.seaweedfs()):
+        pytest.skip("there is no micromamba or conda to install an S3 server")
+    release = archive if program == HOLDFAST else str(live_server.release(program, tmp_path))
+    lost, new = (LocalCluster(tmp_path / name, release) for name in ("lost", "new"))
+    (tmp_path / "s3").mkdir()
+    with s3_server.running(weed, tmp_path / "s3", free_base()) as endpoint:
+        schedule = {"to": f":s3:{s3_server.BUCKET}/lost", "environment": s3_server.credentials(endpoint)}
+        lost.variables, new.variables = {"holdfast_seal": seal}, {"holdfast_seal": seal}
+        try:
+            lost.play("build")
+            write(Leader(lost, lost.shares_file), "kept")
+            file = Leader(lost, lost.shares_file).store(tmp_path / "job1", schedule)
+            shutil.copytree(lost.shares_file.parent, new.shares_file.parent)
+        finally:
+            lost.archive = ""
+            lost.clean()
+        keys, temporary = new.shares_file.read_bytes(), new.shares_file.with_name("rebuild.json")
+        rebuilding = ("-e", f"holdfast_shares_file={temporary}")
+        restoring = (*rebuilding, "-e", f"holdfast_restore_shares_file={new.shares_file}", "-e", "holdfast_take_over=true")
+        restoring += ("-e", json.dumps({"holdfast_snapshot_schedule": schedule, "holdfast_restore_from": "latest"}))
+        try:
+            assert "Rebuild a lost cluster" in " ".join(new.play("build", fails=True).output.split())
+            new.play("build", *rebuilding)
+            empty = Leader(new, temporary).store(tmp_path / "job2", schedule)
+            said = new.play("restore", *restoring, "-vvv").output
+            assert f"the snapshot to restore is {file}" in said
+            assert s3_server.SECRET_KEY not in said.replace(restoring[-1], "")
+            assert (read(Leader(new, new.shares_file)), new.shares_file.read_bytes()) == ("kept", keys)
+
+            said = " ".join(new.play("restore", *restoring, fails=True).output.split())
+            assert f"(the running cluster) has {file}" in said
+            assert empty in said
+            temporary.unlink()
+            assert "keys: proven" in new.play("build").output
+        finally:
+            new.archive = ""
+            new.play("clean", *(rebuilding if temporary.exists() else ()), nodes=5)
