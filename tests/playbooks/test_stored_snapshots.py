@@ -145,6 +145,7 @@ def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: 
             assert "Rebuild a lost cluster" in " ".join(new.play("build", fails=True).output.split())
             new.play("build", *rebuilding)
             empty = Leader(new, temporary).store(tmp_path / "job2", schedule)
+            keys_of_empty = temporary.read_bytes()
             said = new.play("restore", *restoring, "-vvv").output
             assert f"the snapshot to restore is {file}" in said
             assert s3_server.SECRET_KEY not in said.replace(restoring[-1], "")
@@ -153,6 +154,8 @@ def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: 
             said = " ".join(new.play("restore", *restoring, fails=True).output.split())
             assert f"(the running cluster) has {file}" in said
             assert empty in said
+            temporary.write_bytes(keys_of_empty)  # as after an interruption right after the upload
+            assert file in new.play("restore", *restoring, "-e", f"holdfast_restore_from={file.split('-')[1]}").output
             temporary.unlink()
             assert "keys: proven" in new.play("build").output
         finally:
