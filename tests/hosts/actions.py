@@ -112,6 +112,11 @@ class Actions:
         # A restore of the newest one must bring back the writes before its beginning.
         self._saved["latest"] = Span(self._bucket.times()[-1] - time.time() + time.monotonic(), math.inf)
 
+    def damage(self, offset: int) -> None:
+        """Change the byte at `offset` in the newest stored snapshot."""
+        assert self._bucket is not None
+        self._bucket.damage(offset, self._lab.place / "damaged.snap")
+
     def molecule(self, scenario: str) -> None:
         """Run a role's Molecule scenario on the current members."""
         self._lab.molecule(scenario)
@@ -135,6 +140,8 @@ class Actions:
         without: t.Collection[str] = (),
         away: int | None = None,
         kills: bool = False,
+        prints: str = "",
+        empty: bool = False,
     ) -> None:
         """Run one of the collection's playbooks, or a file in tests/hosts/playbooks if the name ends in `.yml`.
 
@@ -145,22 +152,24 @@ class Actions:
         - `without`: members that need not serve afterwards
         - `away`: the maximum number of servers that may be sealed or unreachable at once
         - `kills`: kill the leader as soon as a server is unavailable; it need not serve afterwards
+        - `prints`: a regular expression that the output must match
+        - `empty`: the playbook builds an empty cluster for a later restore, which the clients do not use
         """
-        last = playbook in ("clean", "decommission", "seal") and not fails  # No server is in service after these.
+        last = empty or (playbook in ("clean", "decommission", "seal") and not fails)  # No server is in service after these.
         if last:
             self._detector.follow({})
         newborn = not self._lab.keys.exists()
         variables = variables or {}
         if "holdfast_restore_shares_file" in variables:
-            self._detector.expect(self._lab.home / variables["holdfast_restore_shares_file"])
+            self._detector.expect(self._lab.home / variables["holdfast_restore_shares_file"].removeprefix("~/"))
         began, killed = time.monotonic(), list[str]()
         if kills:
             threading.Thread(target=self._kill_leader, args=(began, killed), daemon=True).start()
         play = self._lab.play(playbook, variables, fails=bool(fails))
         if changed is not None and play.changed != changed:
             raise Unexpected(f"{playbook} changed {play.changed} instead of {changed}:\n{play.output}")
-        if not re.search(fails, " ".join(play.output.split())):
-            raise Unexpected(f"{playbook} did not say {fails!r}:\n{play.output}")
+        if not re.search(fails or prints, " ".join(play.output.split())):
+            raise Unexpected(f"{playbook} did not say {fails or prints!r}:\n{play.output}")
         if self._bucket and self._bucket.secret in play.output:
             raise Unexpected(f"{playbook} showed the secret key of the S3 server:\n{play.output}")
         if kills and not killed:
@@ -172,7 +181,7 @@ class Actions:
         if playbook in ("snapshot", "upgrade"):
             self._saved[snapshot] = span
         elif playbook == "restore" and not fails:
-            self._origin = (self._saved[snapshot], span)
+            self._origin = (self._saved[variables.get("holdfast_restore_from", snapshot)], span)
         elif newborn and self._lab.keys.exists():
             self._detector.follow({})
             self._origin = (Span(0, 0), Span(play.began, time.monotonic()))

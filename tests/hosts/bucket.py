@@ -50,6 +50,15 @@ class Bucket:
         found = COMPLETE.findall(self.rclone("lsf", self.target))
         return sorted(calendar.timegm(time.strptime(stamp, "%Y%m%dT%H%M%SZ")) for _cluster, stamp in found)
 
+    def damage(self, offset: int, copy: pathlib.Path) -> None:
+        """Change one byte of the newest snapshot, by way of the local file `copy`."""
+        newest = f"{self.target}/{max(name for name in self.rclone('lsf', self.target).split() if name.endswith('.snap'))}"
+        self.rclone("copyto", newest, str(copy))
+        content = bytearray(copy.read_bytes())
+        content[offset] ^= 1
+        copy.write_bytes(content)
+        self.rclone("copyto", "--no-check-dest", str(copy), newest)
+
     def intervals(self, count: int, timeout: float) -> list[int]:
         """Wait for `count` more snapshots, and return the seconds before each. Raise TimeoutError if they do not arrive."""
         seen, deadline = set(self.times()[-1:]), time.monotonic() + timeout

@@ -31,10 +31,47 @@ steps:
     fails: "the snapshot job is installed, but fails: rclone cannot write to :s3:backups/production"
   - play: snapshot_schedule
     fails: rclone cannot write
+  - shell: sleep 60
+  - play: status
+    fails: rclone cannot write
+  - schedule: 3600
+    keep: 0
+  - shell: cp .holdfast/production/secrets/init.json wrong.json
+  - play: rekey
+  - play: drill
+    prints: passed
+  - play: drill
+    variables: {holdfast_restore_shares_file: wrong.json}
+    fails: keys
+  - damage: 2000
+  - play: drill
+    fails: is damaged
   - schedule: 30
     keep: 2
   - play: snapshot_schedule
-  - play: rekey
+  - snapshots: 1
+    kept: 2
+  - play: status
+  # The steps of "Rebuild a lost cluster" in docs/scheduled-snapshots.md.
+  - lose: vault1
+  - lose: vault2
+  - lose: vault3
+  - shell: cd .holdfast/production && ls | grep -vx secrets | xargs rm -r
+  - hosts: {vault1: trixie, vault2: bookworm, vault3: bookworm}
+  - play: build
+    variables: {holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json}
+    empty: true
+  - play: restore
+    variables:
+      holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json
+      holdfast_restore_shares_file: ~/.holdfast/production/secrets/init.json
+      holdfast_restore_from: latest
+      holdfast_take_over: true
+  - shell: rm .holdfast/production/secrets/rebuild.json
+  - play: build
+  - snapshots: 1
+    kept: 99  # The empty cluster's snapshots stay.
+  - play: status
   - hosts: {vault4: trixie}
   - play: grow
   - play: shrink

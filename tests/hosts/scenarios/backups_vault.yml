@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+about: for Vault (or OpenBao), snapshots arrive in S3 across a failover, a drill proves them, and the cluster comes back from S3
+outage: .inf
+steps:
+  - release: live
+  - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - schedule: 60
+    keep: 2
+  - play: build
+  - snapshots: 2
+    kept: 2
+    failover: true
+  - play: unseal
+  - schedule: 3600
+    keep: 0
+  - shell: cp .holdfast/production/secrets/init.json wrong.json
+  - play: rekey
+  - play: drill
+    prints: passed
+  - play: drill
+    variables: {holdfast_restore_shares_file: wrong.json}
+    fails: keys
+  - damage: 2000
+  - play: drill
+    fails: is damaged
+  - schedule: 30
+    keep: 2
+  - play: snapshot_schedule
+  - snapshots: 1
+    kept: 2
+  - play: status
+  # The steps of "Rebuild a lost cluster" in docs/scheduled-snapshots.md.
+  - lose: vault1
+  - lose: vault2
+  - lose: vault3
+  - shell: cd .holdfast/production && ls | grep -vx secrets | xargs rm -r
+  - hosts: {vault1: trixie, vault2: bookworm, vault3: bookworm}
+  - play: build
+    variables: {holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json}
+    empty: true
+  - play: restore
+    variables:
+      holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json
+      holdfast_restore_shares_file: ~/.holdfast/production/secrets/init.json
+      holdfast_restore_from: latest
+      holdfast_take_over: true
+  - shell: rm .holdfast/production/secrets/rebuild.json
+  - play: build
+  - snapshots: 1
+    kept: 99  # The empty cluster's snapshots stay.
+  - play: status
