@@ -184,6 +184,24 @@ controller_templates:
     timeout: 1800
     survey_enabled: false
     survey_spec: {}
+  - name: holdfast - drill
+    description: Restore the newest snapshot in a sandbox, read every secret, and rehearse a pending upgrade.
+    playbook: drill.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 3600
+    survey_enabled: false
+    survey_spec: {}
   - name: holdfast - restore
     description: Replace the cluster's data with that of a snapshot.
     playbook: restore.yml

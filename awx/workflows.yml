@@ -3,11 +3,18 @@
 ---
 controller_workflows:
   - name: holdfast - upgrade with approval
-    description: Save a snapshot, wait for approval, upgrade all servers, and show the status. Later jobs get the snapshot's name.
+    description: Save a snapshot, rehearse the upgrade in a drill, wait for approval, upgrade all servers, and show the status.
     workflow_nodes:
       - identifier: snapshot
         unified_job_template:
           name: holdfast - snapshot
+          type: job_template
+        related:
+          success_nodes:
+            - identifier: drill
+      - identifier: drill
+        unified_job_template:
+          name: holdfast - drill
           type: job_template
         related:
           success_nodes:
@@ -61,6 +68,9 @@ controller_schedules:
     extra_data:
       holdfast_snapshot_keep: 30
     rrule: DTSTART;TZID=UTC:20260101T020000 RRULE:FREQ=DAILY;INTERVAL=1
+  - name: holdfast - a drill every night
+    unified_job_template: holdfast - drill
+    rrule: DTSTART;TZID=UTC:20260101T030000 RRULE:FREQ=DAILY;INTERVAL=1
   - name: holdfast - status every week
     unified_job_template: holdfast - status
     rrule: DTSTART;TZID=UTC:20260105T060000 RRULE:FREQ=WEEKLY;INTERVAL=1;BYDAY=MO

@@ -197,7 +197,13 @@ def awaited(module: AnsibleModule) -> str:
 
 def shares_of(module: AnsibleModule) -> list[str]:
     """Return the unseal keys or recovery keys from whichever option supplies them, or []. They are masked in the module's output."""
-    params = module.params
+    found = read_shares(module.params)
+    mask(module, found)
+    return found
+
+
+def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
+    """Return the keys that the options `shares`, `shares_file` or `shares_command` supply. Raise KeyStoreError if they are unusable."""
     given = [name for name in ("shares", "shares_file", "shares_command") if params[name]]
     if len(given) > 1:
         raise KeyStoreError(f"{' and '.join(given)} are mutually exclusive")
@@ -229,7 +235,6 @@ def shares_of(module: AnsibleModule) -> list[str]:
             f"{source} gives unseal keys that are encrypted or damaged{place}: each must be in hexadecimal or base64, one per line or "
             "as operator init prints them"
         )
-    mask(module, found)
     return found
 
 

@@ -21,13 +21,13 @@ SOURCES = pathlib.Path(__file__).resolve().parents[1] / "module_utils"
 IMPORT = re.compile(rf"(?m)^from {re.escape(PACKAGE)}([\w.]*) import (\([^)]*\)|.*)")
 
 
-def pack(module: str) -> bytes:
+def pack(module: str, *others: str) -> bytes:
     """Return a zip application that calls `main` of a module in module_utils, such as `_backup.job`.
 
-    It includes the modules that this one imports from there. The same sources always give the same bytes.
+    It includes the modules `others`, and all that these import from there. The same sources always give the same bytes.
     """
     files = {"__main__.py": f"import sys\n\nfrom {PACKAGE}.{module} import main\n\nsys.exit(main())\n"}
-    pending = [module]
+    pending = [module, *others]
     while pending:
         path = pending.pop().strip(".").replace(".", "/") + ".py"
         name = f"{PACKAGE.replace('.', '/')}/{path}"

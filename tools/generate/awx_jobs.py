@@ -143,6 +143,7 @@ JOBS = {
     ),
     "snapshot": Job("Save a snapshot.", (SAVED, KEPT)),
     "snapshot schedule": Job("Install the timers of holdfast_snapshot_schedule, and replace their tokens if necessary."),
+    "drill": Job("Restore the newest snapshot in a sandbox, read every secret, and rehearse a pending upgrade.", timeout=3600),
     "restore": Job(
         "Replace the cluster's data with that of a snapshot.",
         (
@@ -194,9 +195,10 @@ def survey_lookup(playbook: str) -> str:
 WORKFLOWS = [
     {
         "name": "holdfast - upgrade with approval",
-        "description": "Save a snapshot, wait for approval, upgrade all servers, and show the status. Later jobs get the snapshot's name.",
+        "description": "Save a snapshot, rehearse the upgrade in a drill, wait for approval, upgrade all servers, and show the status.",
         "workflow_nodes": [
-            node("snapshot", "approval", job="snapshot"),
+            node("snapshot", "drill", job="snapshot"),
+            node("drill", "approval", job="drill"),
             node("approval", "upgrade", approval="Upgrade the cluster?"),
             node("upgrade", "status", job="upgrade"),
             node("status", job="status"),
@@ -220,6 +222,11 @@ SCHEDULES = [
         "unified_job_template": "holdfast - snapshot",
         "extra_data": {"holdfast_snapshot_keep": 30},
         "rrule": "DTSTART;TZID=UTC:20260101T020000 RRULE:FREQ=DAILY;INTERVAL=1",
+    },
+    {
+        "name": "holdfast - a drill every night",
+        "unified_job_template": "holdfast - drill",
+        "rrule": "DTSTART;TZID=UTC:20260101T030000 RRULE:FREQ=DAILY;INTERVAL=1",
     },
     {
         "name": "holdfast - status every week",

@@ -48,9 +48,13 @@ class RcloneError(RaftError):
 
 
 class Target:
-    """A directory or remote that holds snapshots. Every method raises RaftError if rclone fails."""
+    """A directory or remote that holds snapshots. Every method raises RaftError if rclone fails.
 
-    def __init__(self, schedule: Schedule) -> None:
+    `setup` is called in each new process, before it becomes rclone.
+    """
+
+    def __init__(self, schedule: Schedule, setup: t.Callable[[], None] | None = None) -> None:
+        self._setup = setup
         self.place = schedule.to
         self._given = schedule.environment
 
@@ -124,12 +128,13 @@ class Target:
         with contextlib.ExitStack() as stack:
             errors = stack.enter_context(tempfile.TemporaryFile())
             try:
-                process = subprocess.Popen(  # pylint: disable=consider-using-with
+                process = subprocess.Popen(  # pylint: disable=consider-using-with,subprocess-popen-preexec-fn
                     ["rclone", *command, "--", *paths],
                     env={**inherited, **DEFAULTS, **self._given},
                     stdin=subprocess.DEVNULL,
                     stdout=subprocess.PIPE,
                     stderr=errors,
+                    preexec_fn=self._setup,
                 )
             except FileNotFoundError:
                 raise RaftError("rclone is not installed; install the package rclone") from None

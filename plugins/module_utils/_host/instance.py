@@ -191,7 +191,9 @@ class Node:
         """Raise Refused, before any change, if the request cannot work or would harm other software."""
         options, there = self.options, found["storage"] if found["has_data"] else ""
         if options["audit_log_days"] < -1:
-            raise Refused("holdfast_node_audit_log_days must be a number of days, -1 to keep all, or 0 for no rotation. Nothing was changed")
+            raise Refused(
+                "holdfast_node_audit_log_days must be a number of days, -1 to keep all, or 0 for no rotation. Nothing was changed"
+            )
         if not options["_given"].get("looks"):
             check_kind(self._module.params, self.kind)
         wanted = "raft" if options["storage"] == "raft" else f"{options['storage']} {options['postgresql_table']}"

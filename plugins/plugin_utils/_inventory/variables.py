@@ -227,7 +227,9 @@ SETTINGS = {
         "false",
     ),
     # Snapshots
-    "holdfast_snapshot_file": Setting("path", "The file to save or to restore.", "snapshot, restore, upgrade, decommission", "a new one"),
+    "holdfast_snapshot_file": Setting(
+        "path", "The file to save or to restore.", "snapshot, restore, upgrade, decommission, drill", "a new one"
+    ),
     "holdfast_snapshot_keep": Setting(
         "int",
         "How many of the newest snapshots to keep in holdfast_snapshot_dir. Files that the playbook did not name are never deleted.",
@@ -239,9 +241,9 @@ SETTINGS = {
         "raw",
         "Scheduled snapshots, such as `{to: ':s3:backups/production', every: 1h, keep: 48, environment: {…}}`. `false` removes the "
         "timers. If it is not set, they stay as they are.",
-        f"snapshot_schedule, {BUILD}, rotate_certificates, restore, rekey, status, clean",
+        f"snapshot_schedule, {BUILD}, rotate_certificates, restore, rekey, status, clean, drill",
     ),
-    "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved.", "restore"),
+    "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved.", "restore, drill"),
     "holdfast_take_over": Setting(
         "bool",
         "On OpenBao and Vault, allow restoring another cluster's snapshot. The servers then revoke its leases and rotate its database "
@@ -249,8 +251,13 @@ SETTINGS = {
         "restore",
         "false",
     ),
-    "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore", "600"),
+    "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore, drill", "600"),
     "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
+    # The drill
+    "holdfast_drill_host": Setting("str", "The host of the cluster that runs the drill.", "drill", "a standby"),
+    "holdfast_drill_from": Setting(
+        "str", "The stored snapshot to try: its name, or a cluster ID for that cluster's newest.", "drill", "the running cluster's newest"
+    ),
     # General
     "holdfast_confirm": Setting(
         "str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission, recover_quorum, build, configure"
@@ -315,6 +322,8 @@ ADDED_AFTER_0_2 = (
     "holdfast_config",
     "holdfast_certificate_days",
     "holdfast_data_dir",
+    "holdfast_drill_host",
+    "holdfast_drill_from",
     "holdfast_node_previous_seal_key_src",
     "holdfast_node_audit_log_days",
     "holdfast_node_hcl",
@@ -354,6 +363,8 @@ def used_by(playbook: str) -> set[str]:
     names = {name for name, setting in SETTINGS.items() if setting.playbooks == "all" or parts & set(setting.playbooks.split(", "))}
     if parts & {"build", "rolling_restart", "shrink", "clean"}:
         names |= known() - set(SETTINGS) - {"holdfast_api", "holdfast_plan"}
+    if "drill" in parts:  # It rehearses the upgrade to the version that these name.
+        names |= {"holdfast_release", "holdfast_release_checksum", "holdfast_node_archive", "holdfast_extras", "holdfast_seal"}
     if parts & {"rekey", "restore", "clean"}:
         names.add("holdfast_seal")  # It says whether there is a seal key to check or to keep.
     return names

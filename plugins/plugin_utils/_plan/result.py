@@ -136,6 +136,10 @@ class PlanResult(t.TypedDict, total=False):
     starting: list[str]
     recovery_warnings: list[str]
 
+    # drill
+    drilling: str
+    drill: Options  # the options of raft_drill that hold no secret
+
     # snapshot and restore
     snapshot_file: str
     older: Retention

@@ -14,6 +14,7 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
 from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
@@ -208,6 +209,19 @@ def check_old_keys_directory(plan: Plan) -> str:
     return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
 
 
+def check_drill(plan: Plan) -> str:
+    """Refuse a drill of a cluster without snapshots, on a host outside the play, or of a snapshot that is named wrongly or twice."""
+    host, wanted = plan.variables.text("holdfast_drill_host"), plan.variables.text("holdfast_drill_from")
+    hosts = [name for name in plan.play_hosts if name in plan.wanted]
+    if plan.in_database:
+        return "The drill needs Raft storage, and this cluster's data is in PostgreSQL. Test the database's own backups instead"
+    if host and host not in hosts:
+        return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
+    if wanted and not choice.is_valid(wanted):
+        return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
+    return "Set only one of holdfast_drill_from and holdfast_snapshot_file" if wanted and snapshot_given(plan) else ""
+
+
 def check_clean_confirmation(plan: Plan) -> str:
     """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
     if plan.variables.text("holdfast_clean") == plan.name:
@@ -349,6 +363,7 @@ SCHEDULE = (check_schedule, check_timer_can_run)
 RULES: dict[str, tuple[Rule, ...]] = {
     "build": (*BUILD, *SCHEDULE, check_config),
     "snapshot_schedule": (check_schedule_is_set, *SCHEDULE),
+    "drill": (check_drill, check_schedule),
     "configure": (check_config, check_config_is_set),
     "grow": (*BUILD, *SCHEDULE, check_ca_is_present),
     "upgrade": (*BUILD, *SCHEDULE),

@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     build,
     clean,
+    drill,
     recover_quorum,
     rekey,
     restore,
@@ -37,6 +38,8 @@ STEPS: dict[tuple[str, str], Step] = {
     ("snapshot", "end"): snapshot.outcome,
     ("restore", "plan"): restore.restore,
     ("restore", "end"): restore.outcome,
+    ("drill", "read"): drill.candidates,
+    ("drill", "plan"): drill.drill,
     ("decommission", "end"): clean.last_snapshot_keys,
     ("rekey", "read"): rekey.hosts,
     ("rekey", "plan"): rekey.rekey,

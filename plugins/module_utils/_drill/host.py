@@ -1,0 +1,210 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The program that conducts a drill on the host. It fetches and verifies the snapshot, runs the sandbox, and prints the report as JSON.
+
+It arrives on standard input, followed by an Order and the files that the order announces. It writes no file: the snapshot is held in
+anonymous memory, which the kernel frees when the process ends in any way. Its child processes end with it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import dataclasses
+import hashlib
+import json
+import os
+import pathlib
+import resource
+import signal
+import sys
+import threading
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import CHUNK, Target
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory, sandbox
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import ARCHIVE_ONLY, FAILED, PASSED, REFUSED, Report
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, compatibility
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+
+# The Python code that loads this program from standard input. Its argument is the size of the zip application.
+START = (
+    "import os, sys; program = open(os.memfd_create('drill'), 'w+b'); program.write(sys.stdin.buffer.read(int(sys.argv[1]))); "
+    f"program.flush(); sys.path.insert(0, '/proc/self/fd/%d' % program.fileno()); from {__name__} import main; main(program)"
+)
+PR_SET_PDEATHSIG = 1
+HEARTBEAT_S = 0.5
+OUTPUT = threading.Lock()  # Keeps the heartbeat out of the report.
+
+
+class Drill:
+    """One drill on this host. It fills in `report` as it proceeds."""
+
+    def __init__(self, order: Order, program: t.BinaryIO, report: Report) -> None:
+        self._order, self._report = order, report
+        self._schedule = Schedule(**order.schedule) if order.schedule else None
+        self._snapshot = _anonymous_file()
+        self._files = {sandbox.PROGRAM: program, sandbox.SNAPSHOT: self._snapshot}
+        self._package_size = order.sizes.get("package", 0)
+
+    def run(self, source: t.BinaryIO) -> None:
+        """Run the drill with the files that follow in `source`. Raise RaftError unless it passes."""
+        order, report, began = self._order, self._report, time.monotonic()
+        memory.check(order.sizes.get("snapshot", 0), self._package_size)
+        report.sha256 = _copy(source, self._snapshot, order.sizes.get("snapshot", 0))
+        if order.package:
+            self._files[order.package] = _anonymous_file()
+            _copy(source, self._files[order.package], self._package_size)
+        selection = self._download(self._schedule) if self._schedule else None
+        report.size, now = self._snapshot.tell(), time.time()
+        described, contents = self._verify()
+        name = SnapshotName.parse(report.file)
+        if made := name.time if name else described.made:
+            report.age_seconds = max(0, int(now - made))
+        begun = None
+        if contents.seal_type in ("shamir", "static"):
+            memory.check(described.size, self._package_size, taken=report.size + self._package_size)
+            begun = self._restore(contents, time.monotonic() - began)
+            report.verdict = PASSED
+        else:
+            report.verdict = ARCHIVE_ONLY
+            report.reason = (
+                f"it is complete and undamaged, but it was not restored{' and the upgrade was not rehearsed' if order.package else ''}, "
+                f"because the seal {contents.seal_type} needs a key service, which the sandbox cannot reach"
+            )
+        if selection and self._schedule:
+            selection.check_not_rebuilt(report.counts.get("secrets"))
+            selection.check_schedule(self._schedule.every, begun, now)
+
+    def _download(self, schedule: Schedule) -> Selection:
+        order, report = self._order, self._report
+        target = Target(schedule, _rclone_setup(schedule.directory))
+        report.source = target.place
+        selection = Selection.of(target.files(), target.place, order.cluster, order.snapshot, order.running, time.time())
+        report.file, report.warnings = selection.name.file, selection.warnings
+        memory.check(selection.size, self._package_size, taken=self._package_size)
+        report.sha256 = target.download(report.file, self._snapshot.write)
+        return selection
+
+    def _verify(self) -> tuple[archive.Archive, SnapshotContents]:
+        """Return the snapshot's metadata. Raise ArchiveError if it is damaged, or the host's server cannot read it."""
+        self._snapshot.flush()
+        path, contents = f"/proc/self/fd/{self._snapshot.fileno()}", SnapshotContents(self._report.file)
+        try:
+            described = archive.check(path, contents.feed)
+            contents.finish()
+            compatibility.check_product(contents, "this host's server", KINDS[self._order.product])
+        except RaftError as exc:
+            raise ArchiveError(str(exc).replace(path, self._report.file)) from None
+        return described, contents
+
+    def _restore(self, contents: SnapshotContents, elapsed: float) -> int:
+        """Restore the snapshot in the sandbox, and return the time `begun` of the job's record in it, or 0."""
+        order, report = self._order, self._report
+        if order.key_error or not order.shares:
+            raise Refused(order.key_error or "the controller has no readable unseal or recovery keys. Set holdfast_shares_file")
+        keys = seal_keys_for(contents.seal_key_id, order.seal_keys) if contents.seal_type == "static" else {}
+        found = sandbox.run(dataclasses.replace(order, schedule=None, seal_keys=keys), self._files)
+        if "restore_seconds" in found:
+            report.recovery_seconds, report.version = round(elapsed + found["restore_seconds"], 1), found["version"]
+        report.counts, report.upgrade = found.get("counts", {}), found.get("upgrade", {})
+        report.warnings += [f"the namespace {name} has a seal of its own, and was not read" for name in found.get("sealed", ())]
+        if "error" in found:
+            raise (Refused if found["refused"] else RaftError)(found["error"])
+        return int(found.get("begun", 0))
+
+
+def seal_keys_for(key_id: str, given: t.Mapping[str, str]) -> dict[str, str]:
+    """Return the static seal keys by their IDs, beginning with the one for a snapshot that names `key_id`.
+
+    If no key has that ID, the current key is tried under it. A key that is given as `file://PATH` is read on this host.
+    """
+    if not given:
+        raise Refused("the snapshot needs a static seal key, and the controller has none. Copy it to seal.key in holdfast_secrets_dir")
+    keys = dict(given)
+    first = keys.pop(key_id if key_id in keys else next(iter(keys)))
+    return {name: _key(value) for name, value in {key_id: first, **keys}.items()}
+
+
+def _key(value: str) -> str:
+    if not value.startswith("file://"):
+        return value
+    content = pathlib.Path(value[len("file://") :]).read_bytes()
+    return content.hex() if len(content) == 32 else content.decode("ascii", "replace").strip()
+
+
+def _anonymous_file() -> t.BinaryIO:
+    return os.fdopen(os.memfd_create("drill"), "w+b")
+
+
+def _copy(source: t.BinaryIO, target: t.BinaryIO, size: int) -> str:
+    """Copy `size` bytes, and return their hash, or an empty string if there are none."""
+    digest, left = hashlib.sha256(), size
+    while left:
+        piece = source.read(min(left, CHUNK))
+        if not piece:
+            raise RaftError("the connection to the controller ended early")
+        target.write(piece)
+        digest.update(piece)
+        left -= len(piece)
+    return digest.hexdigest() if size else ""
+
+
+def _rclone_setup(directory: str) -> t.Callable[[], None]:
+    """Return a function that makes rclone's process end with this one.
+
+    A network file system may deny root access to the target `directory`. In that case rclone runs as the directory's owner.
+    """
+    prctl, parent = ctypes.CDLL(None).prctl, os.getpid()
+    owner = os.stat(directory) if os.geteuid() == 0 and os.path.isdir(directory) and not os.access(directory, os.R_OK) else None
+
+    def setup() -> None:
+        if owner:
+            os.setgid(owner.st_gid)
+            os.setuid(owner.st_uid)
+        prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+        if os.getppid() != parent:
+            os._exit(1)
+
+    return setup
+
+
+def _end_with_the_controller() -> None:
+    """Write blanks to standard output, and end this process when nobody reads them any more or its parent has ended."""
+    parent = os.getppid()
+    with contextlib.suppress(OSError):
+        while os.getppid() == parent:
+            with OUTPUT:
+                os.write(sys.stdout.fileno(), b" ")
+            time.sleep(HEARTBEAT_S)
+    os._exit(1)
+
+
+def main(program: t.BinaryIO) -> None:
+    """Run the drill that standard input describes. `program` is this zip application."""
+    threading.Thread(target=_end_with_the_controller, daemon=True).start()
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    with contextlib.suppress(OSError):  # If memory runs out, the kernel must end the drill and not the real server.
+        pathlib.Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")
+    source, began = sys.stdin.buffer, time.monotonic()
+    order = Order.read(source)
+    report = Report(product=order.product, file="" if order.schedule else order.snapshot)
+    try:
+        Drill(order, program, report).run(source)
+    except (RaftError, OSError) as exc:
+        report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, order.hidden(str(exc))
+    report.total_seconds = round(time.monotonic() - began, 1)
+    while source.read(CHUNK):
+        pass  # Ansible would report a lost connection if it could not send everything.
+    with OUTPUT:
+        sys.stdout.write(f"\n{json.dumps(dataclasses.asdict(report))}\n")
+        sys.stdout.flush()

@@ -1,0 +1,110 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The program that runs in the sandbox. It restores the snapshot, reads the data, and rehearses the upgrade.
+
+It reads an Order from standard input and prints its findings as JSON. It is the sandbox's first process, so its end stops the server.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tarfile
+import threading
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Contents, Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.sandbox import SNAPSHOT
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.server import LOG, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host import release
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+
+GRACE_S = 10  # The program outside normally enforces the time limit, and reports it.
+
+
+def drill(order: Order, found: dict[str, t.Any]) -> None:
+    """Run the drill, and add each result to `found` as soon as it is known. Raise RaftError if it fails."""
+    began, server = time.monotonic(), Server(order, SNAPSHOT)
+    try:
+        server.restore()
+        found.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
+        contents = Reader(server.api).read()
+    except ApiError as exc:
+        if exc.status >= 500 and "failed to audit" in pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace"):
+            raise Refused(
+                "the restored server answers no request, because none of its audit devices works without a network. Enable a file "
+                "audit device beside the socket device, and save a new snapshot"
+            ) from None
+        raise
+    found.update(counts=contents.counts, sealed=contents.sealed)
+    with contextlib.suppress(NotFound):
+        found["begun"] = record.Record.parse(server.api.request("GET", record.PATH).get("data") or {}).begun
+    if order.package:
+        try:
+            found["upgrade"] = _rehearse(order, server, contents)
+        except RaftError as exc:
+            raise RaftError(f"the snapshot is good, but the upgrade to {order.package} failed on it: {exc}. Do not upgrade") from None
+
+
+def _rehearse(order: Order, server: Server, before: Contents) -> dict[str, t.Any]:
+    """Start the new version on the restored data, and return its version and its additions. Raise RaftError if it loses anything."""
+    server.reopen(_install(order))
+    after = Reader(server.api).read()
+    before.check_kept_in(after)
+    return {"version": server.status["version"], "added": after.missing_in(before)}
+
+
+def _install(order: Order) -> str:
+    """Install the new version in the sandbox, and return its executable."""
+    home = os.path.abspath("new")
+    if order.product == HOLDFAST.name:
+        with tarfile.open(order.package) as tar:
+            pathlib.Path("install.py").write_bytes(t.cast(t.BinaryIO, tar.extractfile("install.py")).read())
+        command = [order.python, "-I", "install.py", home, "new", "--archive", order.package]
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise RaftError(" ".join(done.stderr.split())[-300:])
+        program = f"{home}/current/bin/{HOLDFAST.program}"
+    else:
+        release.read(order.package, home)
+        os.chmod(home, 0o700)
+        program = home
+    os.unlink(order.package)
+    return program
+
+
+def _discard_syslog() -> None:
+    """Accept and discard messages at /dev/log, so that a syslog audit device in the snapshot works."""
+    sink = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    sink.bind("/dev/log")
+
+    def discard() -> None:
+        while True:
+            sink.recv(1)
+
+    threading.Thread(target=discard, daemon=True).start()
+
+
+def main() -> None:
+    order = Order.read(sys.stdin.buffer)
+    limit = threading.Timer(order.timeout + GRACE_S, os._exit, [1])
+    limit.daemon = True
+    limit.start()
+    _discard_syslog()
+    found: dict[str, t.Any] = {}
+    try:
+        drill(order, found)
+    except RaftError as exc:
+        found.update(error=str(exc), refused=isinstance(exc, Refused))
+    json.dump(found, sys.stdout)

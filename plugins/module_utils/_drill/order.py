@@ -1,0 +1,56 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The description of one drill, which the controller sends to the host, and the host to the sandbox, on standard input."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import typing as t
+
+
+@dataclasses.dataclass(frozen=True)
+class Order:
+    """The settings and keys of one drill.
+
+    - `product`, `program`: the name of the host's server, and the path of its executable.
+    - `places`: the files and directories that the executable and Python need.
+    - `schedule`: the fields of the `Schedule` whose target has the snapshot. If it is None, the controller sends the file.
+    - `snapshot`: the name of that file, or else what to choose at the target, as for `choice.choose`.
+    - `running`: the ID of the running cluster, if it is known.
+    - `package`: the name of the release file or holdfast archive to rehearse an upgrade with, or an empty string.
+    - `python`: the interpreter with which to install a holdfast archive.
+    - `sizes`: the sizes of the `snapshot` and the `package` that follow the order on standard input, in that sequence.
+    - `seal_keys`: the static seal keys by their IDs, the current one first.
+    - `key_error`: the reason why the controller could not read the keys, if it could not.
+    """
+
+    cluster: str
+    product: str
+    program: str
+    places: t.Sequence[str]
+    snapshot: str
+    timeout: int
+    running: str = ""
+    package: str = ""
+    python: str = ""
+    sizes: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+    key_error: str = ""
+    schedule: t.Mapping[str, t.Any] | None = dataclasses.field(default=None, repr=False)
+    shares: t.Sequence[str] = dataclasses.field(default=(), repr=False)
+    seal_keys: t.Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
+
+    @classmethod
+    def read(cls, stream: t.BinaryIO) -> Order:
+        return cls(**json.loads(stream.readline()))
+
+    def line(self) -> bytes:
+        return json.dumps(dataclasses.asdict(self)).encode() + b"\n"
+
+    def hidden(self, text: str) -> str:
+        """Return a message without any of the keys."""
+        for secret in filter(None, (*self.shares, *self.seal_keys.values())):
+            text = text.replace(secret, "(hidden)")
+        return text

@@ -1,0 +1,64 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Inspection of the server program that a host runs, and of the files that it needs inside a sandbox."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS, Product
+
+PROGRAMS = {kind.program for kind in KINDS.values()}
+# Prints the files and directories that a Python interpreter needs.
+PLACES_SCRIPT = """
+import json, os, sys
+homes = [os.path.join(home, part) for home in (sys.prefix, sys.base_prefix) for part in ("bin", "lib", "lib64", "pyvenv.cfg")]
+print(json.dumps([sys.executable, *homes, *sys.path]))
+"""
+
+
+def executable(server: Installation) -> str:
+    """Return the executable that the server runs, or else the one that it would start. Raise Refused if there is none.
+
+    They differ if a new version was installed without a restart.
+    """
+    pid = server.service.pid
+    words = text_of(f"/proc/{pid}/cmdline").split("\0")[:3] if pid else []
+    if pid and os.path.exists(f"/proc/{pid}/exe"):
+        words.append(os.path.realpath(f"/proc/{pid}/exe"))
+    for path in (*words, server.program):
+        if os.path.isabs(path) and os.path.basename(path) in PROGRAMS and os.access(path, os.X_OK):
+            return os.path.realpath(path)
+    raise Refused(
+        f"this host has no program of holdfast, OpenBao or Vault{f' at {server.program}' if server.program else ''}. Run the playbook "
+        "build, correct holdfast_service, or name another host in holdfast_drill_host"
+    )
+
+
+def product(module: AnsibleModule, program: str) -> tuple[Product, str]:
+    """Return the product and version of an executable. Raise Refused if it does not tell them."""
+    _status, output, error = module.run_command([program, "version"])
+    found = re.match(r"(\w+) v(\S+)", output)
+    if not found or found[1] not in KINDS:
+        raise Refused(f"{program} does not tell its version: {' '.join((error or output).split())[-200:]}. Repair the installation")
+    return KINDS[found[1]], found[2]
+
+
+def places(module: AnsibleModule, program: str, *pythons: str) -> list[str]:
+    """Return the files and directories that `program` and the interpreters `pythons` need, besides the system's libraries."""
+    with open(program, "rb") as stream:  # pip writes a long interpreter path on the second line.
+        script = re.match(rb"#!(?:/bin/sh\n'''exec' \"?)?(/[^\"\n]*/python[\d.]*)", stream.read(4096))
+    found = [program]
+    for python in dict.fromkeys([*pythons, *([os.fsdecode(script[1])] if script else [])]):
+        status, output, _error = module.run_command([python, "-I", "-c", PLACES_SCRIPT])
+        found += [] if status else json.loads(output.splitlines()[-1])
+    return sorted({path for place in found if os.path.exists(place) for path in (place, os.path.realpath(place))})

@@ -1,0 +1,80 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The bubblewrap sandbox of a drill. It has no network, its files are in memory, and it sees only the host's programs and libraries."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+
+HOME = "/.drill"
+PROGRAM, SNAPSHOT = "drill.pyz", "snapshot"
+# Not all of /usr, because software in /usr/local may keep its data and sockets there.
+SYSTEM = ("/bin", "/lib", "/lib64", "/usr/bin", "/usr/lib", "/usr/lib64", "/usr/share/zoneinfo", "/etc/alternatives", "/etc/ld.so.cache")
+ISOLATION = ("--unshare-all", "--die-with-parent", "--as-pid-1", "--new-session", "--cap-drop", "ALL")
+START = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__.rpartition('.')[0]}.inside import main; main()"
+POLL_S = 0.25
+
+
+def command(places: t.Sequence[str], files: t.Mapping[str, int]) -> list[str]:
+    """Return the beginning of a command that runs in the sandbox. `files` maps names in its home directory to open files to copy there."""
+    words = ["bwrap", *ISOLATION, "--dev", "/dev", "--dir", "/tmp", "--dir", HOME, "--chdir", HOME]
+    bound: list[str] = []
+    for place in sorted({*SYSTEM, *places}):
+        if not any(place.startswith(f"{parent}/") for parent in bound):
+            bound.append(place)
+            words += ["--ro-bind-try", place, place]
+    for name, descriptor in files.items():
+        words += ["--file", str(descriptor), f"{HOME}/{name}"]
+    return words
+
+
+def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
+    """Run the program of inside.py in the sandbox, and return its findings. `files` are moved there, and closed."""
+    for file in files.values():
+        file.seek(0)
+    descriptors = {name: file.fileno() for name, file in files.items()}
+    python = [os.path.realpath(sys.executable), "-I", "-S", "-c", START, f"{HOME}/{PROGRAM}"]
+    with subprocess.Popen(
+        [*command(order.places, descriptors), *python],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        pass_fds=list(descriptors.values()),
+        env={"PATH": os.environ.get("PATH", os.defpath), "HOME": HOME, "LC_ALL": "C.UTF-8"},
+    ) as process:
+        try:
+            for file in files.values():
+                file.close()
+            output, errors = _wait(process, order)
+        finally:
+            process.kill()
+    reason = "".join(errors.decode("utf-8", "replace").strip().splitlines()[-1:])
+    if reason.startswith("bwrap:"):
+        raise Refused(f"the sandbox cannot be created ({reason}). Run the drill as root, or allow user namespaces on this host")
+    if process.returncode:
+        raise RaftError(f"the sandbox ended early: {reason or 'it was killed, possibly for lack of memory'}")
+    return dict(json.loads(output))
+
+
+def _wait(process: subprocess.Popen[bytes], order: Order) -> tuple[bytes, bytes]:
+    """Send the order, and return the sandbox's output and errors. Raise RaftError if it runs out of time or memory."""
+    deadline, unsent = time.monotonic() + order.timeout, t.cast("bytes | None", order.line())
+    while time.monotonic() < deadline:
+        try:
+            return process.communicate(unsent, timeout=POLL_S)
+        except subprocess.TimeoutExpired:
+            unsent = None
+        if memory.available() < memory.RESERVE:
+            raise Refused("the drill was stopped, because the host ran short of memory. Add memory, or set holdfast_drill_host")
+    raise RaftError(f"the drill was stopped after {order.timeout} s. If the data needs longer, raise holdfast_restore_timeout")

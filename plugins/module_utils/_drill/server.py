@@ -1,0 +1,174 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The temporary server of a drill, which runs inside the sandbox."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import dataclasses
+import http.client
+import json
+import os
+import pathlib
+import subprocess
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import CHUNK, Api, Body
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, VAULT
+
+ADDRESS = "127.0.0.1:8200"  # The sandbox has a loopback interface of its own.
+CONFIGURATION, DATA, LOG = "server.json", "data", "server.log"
+WAIT_S = 120  # For a server to start or to become active, plus a second for each MB of the snapshot.
+KEY_ADVICE = (
+    "It is from another cluster or from before a rekey, or the stored keys are wrong. Give its keys in holdfast_restore_shares_file"
+)
+
+
+def configuration(order: Order) -> dict[str, t.Any]:
+    """Return the configuration of a single server that generates a root token without a token. It holds no secret."""
+    limit = f"{order.timeout}s"
+    listener = {"address": ADDRESS, "tls_disable": True, "max_request_duration": limit, "http_read_timeout": limit}
+    settings: dict[str, t.Any] = {
+        "storage": {"raft": {"path": os.path.abspath(DATA), "node_id": "drill", "performance_multiplier": "1"}},
+        "listener": {"tcp": listener},
+        "api_addr": f"http://{ADDRESS}",
+        "cluster_addr": "https://127.0.0.1:8201",
+        "disable_mlock": True,
+    }
+    if order.product == VAULT.name:
+        settings["enable_unauthenticated_access"] = ["generate-root"]
+    else:
+        listener["disable_unauthed_generate_root_endpoints"] = False
+    if order.product != HOLDFAST.name:
+        listener["max_request_size"] = 1 << 40
+    for name, key_id in zip(("current_key", "previous_key"), order.seal_keys):
+        settings.setdefault("seal", {"static": {}})["static"].update({name: f"env://{name.upper()}", f"{name}_id": key_id})
+    return settings
+
+
+class Server:
+    """A server with its files in the working directory. Its methods raise RaftError with the cause of a failure."""
+
+    def __init__(self, order: Order, snapshot: str) -> None:
+        self._order, self._snapshot = order, snapshot
+        self._patience = WAIT_S + os.path.getsize(snapshot) // 1_000_000
+        self._process: subprocess.Popen[bytes] | None = None
+        self.api = Api(f"http://{ADDRESS}", timeout=self._patience)
+        os.mkdir(DATA)
+        pathlib.Path(CONFIGURATION).write_text(json.dumps(configuration(order)), encoding="utf-8")
+
+    @property
+    def status(self) -> Body:
+        return self.api.request("GET", "sys/seal-status")
+
+    def restore(self) -> None:
+        """Initialize the server, replace its data with the snapshot's, and open that with the order's keys."""
+        self._start(self._order.program)
+        kind = "recovery" if self._order.seal_keys else "secret"
+        keys = self.api.request("PUT", "sys/init", {f"{kind}_shares": 1, f"{kind}_threshold": 1})
+        self._unseal(keys.get("keys") or ())
+        temporary = dataclasses.replace(self.api, token=keys["root_token"])
+        self._upload(temporary.token)
+        os.unlink(self._snapshot)
+        self._until(lambda: self.status["sealed"] or _rejects(temporary), "finish the restore")
+        self.reopen(self._order.program)  # Only a restart makes the server read the snapshot's number of unseal keys.
+        self.api = dataclasses.replace(self.api, token=self._root_token())
+
+    def reopen(self, program: str) -> None:
+        """Stop the server, start `program` on the same data, and unseal it."""
+        if self._process:
+            self._process.terminate()
+            self._process.wait()
+        self._start(program)
+        self._unseal(self._order.shares)
+
+    def _start(self, program: str) -> None:
+        keys = dict(zip(("CURRENT_KEY", "PREVIOUS_KEY"), self._order.seal_keys.values()))
+        try:
+            with open(LOG, "wb") as log:
+                self._process = subprocess.Popen(  # pylint: disable=consider-using-with
+                    [program, "server", f"-config={CONFIGURATION}"],
+                    env={**os.environ, **keys},
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                )
+        except OSError as exc:
+            raise RaftError(f"{program} cannot be started in the sandbox: {exc.strerror}") from None
+        self._until(lambda: self.status, "start")
+
+    def _unseal(self, shares: t.Sequence[str]) -> None:
+        if not self._order.seal_keys:
+            try:
+                opened = any(not self.api.request("PUT", "sys/unseal", {"key": share})["sealed"] for share in shares)
+            except ApiError as exc:
+                advice = f". {KEY_ADVICE}" if exc.status == http.HTTPStatus.BAD_REQUEST else ""
+                raise RaftError(f"the unseal keys do not open the snapshot ({'; '.join(exc.errors)}){advice}") from None
+            if not opened and self.status["progress"]:
+                raise RaftError(f"the snapshot needs {self.status['t']} unseal keys, and there are only {len(shares)}")
+        self._until(lambda: self.api.request("GET", "sys/health"), "become active")
+
+    def _upload(self, token: str) -> None:
+        """Send the snapshot. With a static seal it is not forced, so that the server verifies the seal key."""
+        path = f"/v1/sys/storage/raft/snapshot{'' if self._order.seal_keys else '-force'}"
+        headers = {"X-Vault-Token": token, "Content-Length": str(os.path.getsize(self._snapshot))}
+        try:
+            connection = http.client.HTTPConnection(ADDRESS, timeout=self._patience, blocksize=CHUNK)
+            with contextlib.closing(connection), open(self._snapshot, "rb") as stream:
+                connection.request("POST", path, stream, headers)
+                response = connection.getresponse()
+                answer = " ".join(response.read().decode("utf-8", "replace").split())
+        except (OSError, http.client.HTTPException) as exc:
+            raise RaftError(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
+        if self._order.seal_keys and "could not verify hash file" in answer:
+            raise RaftError(
+                "the seal key does not open the snapshot. It is from another cluster or from before a rotation, or the stored key is "
+                "wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"
+            )
+        if response.status >= http.HTTPStatus.MULTIPLE_CHOICES:
+            raise RaftError(f"the server rejected the snapshot with status {response.status}: {answer[:300]}")
+
+    def _root_token(self) -> str:
+        attempt = self.api.request("PUT", "sys/generate-root/attempt", {})
+        kind = "recovery" if self._order.seal_keys else "unseal"
+        try:
+            for share in self._order.shares:
+                progress = self.api.request("PUT", "sys/generate-root/update", {"key": share, "nonce": attempt["nonce"]})
+                if progress.get("encoded_token"):
+                    encoded = base64.b64decode(progress["encoded_token"] + "==")
+                    return bytes(one ^ other for one, other in zip(encoded, attempt["otp"].encode())).decode()
+        except ApiError as exc:
+            raise RaftError(f"the {kind} keys give no root token for the snapshot ({'; '.join(exc.errors)}). {KEY_ADVICE}") from None
+        raise RaftError(f"the snapshot needs {attempt['required']} {kind} keys, and there are only {len(self._order.shares)}")
+
+    def _until(self, condition: t.Callable[[], object], goal: str) -> None:
+        deadline = time.monotonic() + self._patience
+        while time.monotonic() < deadline:
+            with contextlib.suppress(ApiError, Unreachable):
+                if condition():
+                    return
+            if self._process and self._process.poll() is not None:
+                raise RaftError(f"the server ended with status {self._process.returncode} before it could {goal}. {self._last_error()}")
+            time.sleep(0.1)
+        raise RaftError(f"the server did not {goal} within {self._patience} s. {self._last_error()}")
+
+    def _last_error(self) -> str:
+        """Return a sentence with the last error in the server's log, or else with its last line."""
+        lines = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace").strip().splitlines()
+        errors = [line for line in lines if "error" in line.lower() and "expiration:" not in line] or lines
+        return f"Its log says: {errors[-1].strip()[:300]}" if errors else "Its log is empty"
+
+
+def _rejects(api: Api) -> bool:
+    """Return whether the server no longer accepts the client's token."""
+    try:
+        api.request("GET", "auth/token/lookup-self")
+    except (Forbidden, Sealed):
+        return True
+    return False

@@ -1,0 +1,90 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The inputs of a drill that come from the controller: a saved snapshot, the keys, and the version to rehearse an upgrade with."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._module import read_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import DECRYPTED, is_vault_encrypted, seal_key_in, share_bytes
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
+
+
+def local_snapshot(options: Values) -> tuple[str, Selection | None]:
+    """Return the snapshot that the option `path` means, and how it was chosen if that is a directory. Raise RaftError if there is none."""
+    path = options["path"]
+    if os.path.isfile(path):
+        return path, None
+    if not os.path.isdir(path):
+        raise RaftError(f"there is no {path} on the controller. Save a snapshot with the playbook snapshot, or set holdfast_snapshot_file")
+    sizes = {entry.name: entry.stat().st_size for entry in os.scandir(path) if entry.is_file()}
+    files = {**{name + CHECKSUM: 0 for name in sizes}, **sizes}  # The playbook snapshot gives a file its name only when it is complete.
+    selection = Selection.of(files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time())
+    return os.path.join(path, selection.name.file), selection
+
+
+def keys(loader: t.Any, options: Values) -> Values:
+    """Return the fields of an Order that hold keys. A failure is returned as `key_error`, because not every snapshot needs them."""
+    try:
+        file = options["shares_file"]
+        if file and is_vault_encrypted(file):
+            DECRYPTED[os.path.realpath(file)] = vault_files.read(loader, file)
+        shares = read_shares({"shares": None, "shares_file": file, "shares_command": options["shares_command"]})
+        return {"shares": list({share_bytes(share): share for share in shares}.values()), "seal_keys": _seal_keys(loader, options)}
+    except KeyStoreError as exc:
+        return {"key_error": str(exc)}
+
+
+def _seal_keys(loader: t.Any, options: Values) -> dict[str, str]:
+    """Return the current and the previous static seal key by their IDs. A key without an ID gets the one that the playbook build gives it."""
+    seal, found = options["static_seal"], {}
+    for name, path in zip(("current_key", "previous_key"), [*options["seal_key_files"], "", ""]):
+        key = str(seal.get(name) or "")
+        if (not key or key.startswith("env://")) and os.path.isfile(path):
+            content = vault_files.read(loader, path)
+            key = seal_key_in(content).hex()
+            with contextlib.suppress(UnicodeDecodeError):
+                key = key and content.decode("utf-8-sig").strip()
+            if not key:
+                raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, in hexadecimal or in base64")
+        if key and not key.startswith("env://"):
+            found[str(seal.get(f"{name}_id") or hashlib.sha256(key.encode()).hexdigest()[:8])] = key
+    return found
+
+
+def new_version(options: Values, server: Values) -> tuple[str, list[str]]:
+    """Return the file to rehearse an upgrade with, or an empty string if the host runs that version, and warnings.
+
+    `server` is the result of the module raft_drill.
+    """
+    if not options["package"]:
+        return "", []
+    packages = Packages(options["package"], options["extras"], options["archive_cache"])
+    wanted, installation = packages.described(), server["installation"]
+    product = wanted.release.server if wanted.release else HOLDFAST.name
+    if product != server["product"]:
+        return "", [f"no upgrade was rehearsed, because the inventory names {product} and the host runs {server['product']}"]
+    if wanted.version in (server["version"], installation.partition("-")[2] if wanted.release else installation.partition("-cpython")[0]):
+        return "", []
+    if wanted.release and wanted.release.processor != server["processor"]:
+        raise Refused(
+            f"holdfast_release is for the processor {wanted.release.processor}, and this host has {server['processor']}. Set it to the "
+            "file for this host, as a host variable"
+        )
+    if options["package_checksum"] and options["package"] != "auto":
+        verify(options["package"], options["package_checksum"])
+    return packages.built(server["target"]).path, []

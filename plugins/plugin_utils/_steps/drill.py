@@ -1,0 +1,56 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for a drill: the host that runs it, and where its snapshot and keys come from."""
+
+from __future__ import annotations
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+
+
+def candidates(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the hosts that could run the drill, so that the playbook finds out which of them it can log in to."""
+    named = plan.variables.text("holdfast_drill_host")
+    return {"inspecting": [named] if named else [host for host in plan.play_hosts if host in plan.wanted]}
+
+
+def drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Choose the host, and the options of raft_drill that hold no secret. The cluster need not respond, and no token is needed."""
+    errors = {host: (plan.hostvars[host].get("_hf_host") or {}).get("error") for host in earlier["inspecting"]}
+    found = run_module("raft_info", probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
+    nodes = dict(zip(plan.wanted, found.get("nodes", ())))
+    usable = [host for host, error in errors.items() if not error]
+    if not usable:
+        raise RaftError(f"no host can run the drill: {'; '.join(f'{host}: {error}' for host, error in errors.items())}")
+    host = min(usable, key=lambda name: _rank(nodes.get(name, {})))
+    identities = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
+    return {"drilling": host, "drill": {"cluster_id": identities.pop() if len(identities) == 1 else "", **_options(plan, host)}}
+
+
+def _rank(node: ModuleResult) -> int:
+    """Return how unsuitable a server's host is. A standby is best, and the leader is worst."""
+    return 2 if node.get("is_leader") else 0 if node.get("reachable") else 1
+
+
+def _options(plan: Plan, host: str) -> Options:
+    variables, own = plan.variables, RunVariables(plan.hostvars[host])
+    other_shares, wanted = variables.path("holdfast_restore_shares_file"), variables.text("holdfast_drill_from")
+    saved = "" if wanted else variables.path("holdfast_result_snapshot")  # In an AWX workflow, an earlier job may have saved it.
+    packages = [own.path(name) for name in ("holdfast_node_archive", "holdfast_release") if own.text(name) not in ("", "auto")]
+    extras = own.names("holdfast_node_extras" if own.has("holdfast_node_extras") else "holdfast_extras")
+    return {
+        "path": snapshot_given(plan) or ("" if plan.schedule else saved or plan.paths.snapshots),
+        "snapshot": wanted,
+        "shares_file": other_shares or plan.paths.keys.shares_file,
+        "shares_command": [] if other_shares else plan.paths.keys.shares_command,
+        "seal_key_files": [plan.paths.seal_key, plan.paths.previous_seal_key],
+        "package": packages[0] if packages else "" if plan.service else "auto",
+        "extras": [*extras, *(["pgp"] if plan.pgp_keys else [])],
+        "archive_cache": own.text("holdfast_node_archive_cache"),
+        "python": own.text("holdfast_node_python"),
+    }
