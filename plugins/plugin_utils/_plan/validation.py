@@ -317,7 +317,7 @@ def check_config(plan: Plan) -> str:
         paths = pruning.parse(plan.variables.names(variable))
     except RaftError as exc:
         return f"Nothing was changed, because {variable} is invalid: {exc}"
-    if paths and not plan.variables.has("holdfast_config"):
+    if paths and not plan.variables.has_list("holdfast_config"):
         return (
             f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. Nothing was changed. "
             "If you want that, set holdfast_config to []"
@@ -327,7 +327,7 @@ def check_config(plan: Plan) -> str:
 
 def check_config_is_set(plan: Plan) -> str:
     """Refuse to run the playbook configure without a configuration, which would report success for a misplaced variable."""
-    if plan.variables.has("holdfast_config"):
+    if plan.variables.has_list("holdfast_config"):
         return ""
     return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
 
@@ -388,6 +388,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
         check_unique_settings,
         check_ca_is_present,
         check_snapshot_storage,
+        check_schedule,
     ),
     "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption, check_schedule),
     "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
