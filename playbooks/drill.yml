@@ -18,6 +18,16 @@
       register: holdfast_plan
       run_once: true
 
+    - name: Show why the workflow goes on without a drill
+      ansible.builtin.debug:
+        msg: "{{ holdfast_plan.no_drill }}"
+      run_once: true
+      when: holdfast_plan.no_drill | length > 0
+
+    - name: End without a drill
+      ansible.builtin.meta: end_play
+      when: holdfast_plan.no_drill | length > 0
+
     - name: Find the hosts that can be reached
       holdfast.raft.raft_host_info:
         location: "{{ _hf_location }}"

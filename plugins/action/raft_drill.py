@@ -17,7 +17,6 @@ import os
 import shlex
 import threading
 import time
-import typing as t
 
 from ansible.plugins.action import ActionBase
 

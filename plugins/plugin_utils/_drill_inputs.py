@@ -50,7 +50,7 @@ def keys(loader: t.Any, options: Values) -> Values:
 
 
 def _seal_keys(loader: t.Any, options: Values) -> dict[str, str]:
-    """Return the current and the previous static seal key by their IDs. A key without an ID gets the one that the playbook build gives it."""
+    """Return the current and the previous static seal key by their IDs. The default ID is the one that the playbook build uses."""
     seal, found = options["static_seal"], {}
     for name, path in zip(("current_key", "previous_key"), [*options["seal_key_files"], "", ""]):
         key = str(seal.get(name) or "")

@@ -60,9 +60,15 @@ def test_one_run_creates_all_objects(tmp_path: pathlib.Path) -> None:
     assert awx.related[recovery["related"]["survey_spec"]]["spec"][0]["variable"] == "holdfast_remove"
     assert awx.associated(workflow, "notification_templates_approvals") == [mail]
     nodes = awx.named("workflow_job_template_nodes")
+    assert awx.associated(nodes["snapshot"], "success_nodes") == [nodes["drill"]["id"]]
+    assert awx.associated(nodes["drill"], "success_nodes") == [nodes["approval"]["id"]]
     assert awx.associated(nodes["approval"], "success_nodes") == [nodes["upgrade"]["id"]]
     assert awx.associated(nodes["decision"], "success_nodes") == [nodes["recovery"]["id"]]
-    assert set(awx.named("schedules")) == {"holdfast - a snapshot every night", "holdfast - status every week"}
+    assert set(awx.named("schedules")) == {
+        "holdfast - a snapshot every night",
+        "holdfast - a drill every night",
+        "holdfast - status every week",
+    }
     (injected,) = awx.named("credential_types").values()
     assert injected["injectors"]["env"]["VAULT_TOKEN"] == "{{ token }}"
     assert configure(awx, tmp_path) == [], "a second run changes nothing"

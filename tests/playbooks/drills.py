@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import pathlib
@@ -40,8 +41,30 @@ def save(server: SingleServer, path: pathlib.Path) -> pathlib.Path:
     return path
 
 
+def descendants(pid: int) -> dict[int, str]:
+    """Return the command line of each descendant of a process, with parents before their children."""
+    children: dict[int, dict[int, str]] = {}
+    for directory in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            parent = int((directory / "stat").read_text().rpartition(")")[2].split()[1])
+            children.setdefault(parent, {})[int(directory.name)] = (directory / "cmdline").read_text(errors="replace").replace("\0", " ")
+    found, pending = {}, [pid]
+    while pending:
+        own = children.get(pending.pop(), {})
+        found.update(own)
+        pending += own
+    return found
+
+
+def is_running(pid: int) -> bool:
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except OSError:
+        return False
+
+
 class Drill:
-    """A run of the playbook. Its temporary files, and those of the host, are below `scratch`, which also marks its processes."""
+    """A run of the playbook. Its temporary files, and those of the host, are below `scratch`."""
 
     def __init__(self, server: SingleServer, home: pathlib.Path, *arguments: str, **variables: object) -> None:
         self.scratch, tools = home / "scratch", home / "bin"

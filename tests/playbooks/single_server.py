@@ -79,8 +79,15 @@ def transit_seal(program: str, home: pathlib.Path) -> t.Iterator[dict[str, str]]
 class SingleServer(Api):
     """A context manager for a server that is initialised with three keys and a threshold of two. `keys` is its key file."""
 
-    def __init__(self, program: str, home: pathlib.Path, seal: dict[str, t.Any] | None = None, port: int = 0) -> None:
-        self.program, self.home, self.seal = program, home, seal
+    def __init__(
+        self,
+        program: str,
+        home: pathlib.Path,
+        seal: dict[str, t.Any] | None = None,
+        port: int = 0,
+        settings: dict[str, t.Any] | None = None,
+    ) -> None:
+        self.program, self.home, self.seal, self.settings = program, home, seal, settings or {}
         self.keys, self.seal_key = home / "secrets" / "init.json", home / "secrets" / "seal.key"
         self.port = port or free_base()
         super().__init__(f"http://127.0.0.1:{self.port}")
@@ -94,6 +101,7 @@ class SingleServer(Api):
             "api_addr": self.url,
             "cluster_addr": f"https://127.0.0.1:{self.port + 1}",
             "disable_mlock": True,
+            **self.settings,
             **({"seal": self.seal} if self.seal else {}),
         }
         if self.seal == {"static": {}}:

@@ -57,6 +57,7 @@ NAVIGATION = {
         "docs/restart-and-upgrade",
         "docs/backup-and-restore",
         "docs/scheduled-snapshots",
+        "docs/drill",
         "docs/status",
         "docs/quorum-loss",
         "docs/seal",

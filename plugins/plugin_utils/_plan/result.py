@@ -137,6 +137,7 @@ class PlanResult(t.TypedDict, total=False):
     recovery_warnings: list[str]
 
     # drill
+    no_drill: str  # the reason why a workflow goes on without a drill
     drilling: str
     drill: Options  # the options of raft_drill that hold no secret
 

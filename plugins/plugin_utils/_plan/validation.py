@@ -210,11 +210,9 @@ def check_old_keys_directory(plan: Plan) -> str:
 
 
 def check_drill(plan: Plan) -> str:
-    """Refuse a drill of a cluster without snapshots, on a host outside the play, or of a snapshot that is named wrongly or twice."""
+    """Refuse a drill on a host outside the play, or of a snapshot that is named wrongly or twice."""
     host, wanted = plan.variables.text("holdfast_drill_host"), plan.variables.text("holdfast_drill_from")
     hosts = [name for name in plan.play_hosts if name in plan.wanted]
-    if plan.in_database:
-        return "The drill needs Raft storage, and this cluster's data is in PostgreSQL. Test the database's own backups instead"
     if host and host not in hosts:
         return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
     if wanted and not choice.is_valid(wanted):

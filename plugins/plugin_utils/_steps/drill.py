@@ -14,9 +14,25 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 
 
 def candidates(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """List the hosts that could run the drill, so that the playbook finds out which of them it can log in to."""
+    """List the hosts that could run the drill, so that the playbook finds out which of them it can log in to.
+
+    If this kind of cluster allows no drill, raise RaftError. In a workflow, only say so, because that must not prevent its upgrades.
+    """
+    if reason := _obstacle(plan):
+        if not plan.variables.text("holdfast_result_snapshot"):
+            raise RaftError(reason)
+        return {"no_drill": reason}
     named = plan.variables.text("holdfast_drill_host")
-    return {"inspecting": [named] if named else [host for host in plan.play_hosts if host in plan.wanted]}
+    return {"no_drill": "", "inspecting": [named] if named else [host for host in plan.play_hosts if host in plan.wanted]}
+
+
+def _obstacle(plan: Plan) -> str:
+    """Return the reason why the inventory allows no drill, or an empty string."""
+    if plan.in_database:
+        return "No drill is possible, because the data is in PostgreSQL. Test the database's own backups instead"
+    if plan.leave_sealed and not plan.variables.text("holdfast_restore_shares_file"):
+        return "No drill is possible, because the key holders have the unseal keys. Give enough of them in holdfast_restore_shares_file"
+    return ""
 
 
 def drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

@@ -1,0 +1,382 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The playbook drill with real servers and the real bubblewrap. Tests that are marked `gate` repeat or extend those of CI."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import hashlib
+import json
+import os
+import pathlib
+import platform
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+import typing as t
+import zipfile
+
+import live_server
+import psycopg
+import pytest
+from drills import SECRETS, VALUE, Drill, descendants, fill, is_running, needs_bwrap, save
+from local_cluster import ROOT, LocalCluster, build_archive
+from local_database import PASSWORD, Postgres, programs
+from scheduled import ScheduledJob, needs_rclone
+from single_server import HOLDFAST, SingleServer, transit_seal, until
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
+
+pytestmark = [pytest.mark.slow, needs_bwrap, needs_rclone]
+gate = pytest.mark.gate
+LIVE = os.environ.get("BAO_BIN", "")
+IS_VAULT = LIVE.endswith("vault")
+LIVE_GATE = [pytest.param(LIVE, marks=[pytest.mark.live, gate], id="live")] if LIVE else []
+PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]
+WITH_STATIC_SEAL = PRODUCTS[:1] if IS_VAULT else PRODUCTS
+any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])  # The product makes no difference.
+needs_live = pytest.mark.skipif(not LIVE, reason="no BAO_BIN names the program of an OpenBao or a Vault")
+RELEASE_0_2 = "1c3d46d0"
+
+
+@pytest.fixture(scope="module", params=PRODUCTS)
+def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[SingleServer]:
+    with SingleServer(request.param, tmp_path_factory.mktemp("server")) as found:
+        fill(found)
+        yield found
+
+
+@pytest.fixture
+def schedule(tmp_path: pathlib.Path) -> dict[str, t.Any]:
+    return {"to": str(tmp_path / "store"), "environment": {"RCLONE_S3_SECRET_ACCESS_KEY": "planted-77d2-credential"}}
+
+
+def store(server: SingleServer, home: pathlib.Path, schedule: dict[str, t.Any]) -> pathlib.Path:
+    """Run the snapshot job, and return the file that it stored."""
+    job = ScheduledJob(server, home / f"job-{server.port}", schedule)
+    job.run(snapshot=True)
+    return pathlib.Path(schedule["to"], job.record.file)
+
+
+def move(snapshot: pathlib.Path, seconds: int) -> None:
+    """Change the time in a stored snapshot's name."""
+    name = SnapshotName.parse(snapshot.name)
+    moved = SnapshotName(name.time + seconds, name.cluster, name.cluster_id).file
+    for ending in ("", ".sha256"):
+        snapshot.with_name(snapshot.name + ending).rename(snapshot.with_name(moved + ending))
+
+
+def other_keys(server: SingleServer, home: pathlib.Path) -> pathlib.Path:
+    """Write well-formed keys that are not the server's."""
+    shares = [base64.b64encode(os.urandom(32) + base64.b64decode(share)[-1:]).decode() for share in server.shares()]
+    (home / "other.json").write_text(json.dumps({"keys_base64": shares}))
+    return home / "other.json"
+
+
+def test_the_newest_stored_snapshot_is_read_and_no_secret_is_shown(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+    stored = store(server, tmp_path, schedule)
+    name = SnapshotName.parse(stored.name)
+    stored.with_name(SnapshotName(name.time + 1, name.cluster, name.cluster_id).file).write_text("an unfinished upload")
+    drill = Drill(server, tmp_path, "-vvvv", holdfast_snapshot_schedule=schedule)
+    report = drill.report()
+    assert (report["file"], report["source"], report["host"]) == (stored.name, schedule["to"], "n1")
+    assert (report["sha256"], report["counts"]["secrets"]) == (hashlib.sha256(stored.read_bytes()).hexdigest(), SECRETS)
+    assert 0 < report["recovery_seconds"] <= report["total_seconds"]
+    assert "The drill on n1 passed" in drill.output
+    assert "changed=0" in drill.output
+    assert [secret for secret in (*server.shares(), server.token, VALUE, *schedule["environment"].values()) if secret in drill.output] == []
+
+
+def test_a_damaged_snapshot_fails_although_its_checksum_matches(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+    stored = store(server, tmp_path, schedule)
+    stored.write_bytes(stored.read_bytes()[:-200])
+    stored.with_name(f"{stored.name}.sha256").write_text(hashlib.sha256(stored.read_bytes()).hexdigest())
+    reason = Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("failed")["reason"]
+    assert reason.startswith(f"{stored.name} is not a complete snapshot")
+
+
+def test_wrong_keys_fail(server: SingleServer, tmp_path: pathlib.Path) -> None:
+    given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_shares_file": other_keys(server, tmp_path)}
+    assert "the unseal keys do not open the snapshot" in Drill(server, tmp_path, **given).report("failed")["reason"]
+
+
+@gate
+@pytest.mark.parametrize(("age", "reason"), [(7300, "the newest snapshot is overdue"), (-60, "its data may be older than its name says")])
+def test_an_overdue_or_renamed_snapshot_fails(server: SingleServer, tmp_path: pathlib.Path, schedule: dict, age: int, reason: str) -> None:
+    move(store(server, tmp_path, schedule), -age)
+    assert reason in Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("failed")["reason"]
+
+
+@gate
+@any_product
+def test_a_rebuilt_cluster_does_not_pass_for_the_lost_one(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+    lost = store(server, tmp_path, schedule)
+    given = {"holdfast_snapshot_schedule": schedule}
+    with SingleServer(HOLDFAST, tmp_path / "rebuilt") as rebuilt:
+        empty = store(rebuilt, tmp_path, schedule)
+        assert f"rebuilt, empty cluster, because {lost.name}" in Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
+    reason = Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
+    assert [word for word in (lost.name, empty.name, "holdfast_drill_from") if word not in reason] == []
+    chosen = {"holdfast_drill_from": SnapshotName.parse(lost.name).cluster_id, "holdfast_restore_shares_file": server.keys}
+    assert Drill(rebuilt, tmp_path, **given, **chosen).report()["counts"]["secrets"] == SECRETS
+
+
+@gate
+@any_product
+def test_keys_may_be_encrypted_and_must_be_there(server: SingleServer, tmp_path: pathlib.Path) -> None:
+    keys, password = tmp_path / "keys.json", tmp_path / "password"
+    given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_shares_file": keys}
+    assert "there are no unseal keys" in Drill(server, tmp_path, **given).report("refused")["reason"]
+    keys.write_text(server.shares()[0])
+    assert "needs 2 unseal keys, and there are only 1" in Drill(server, tmp_path, **given).report("failed")["reason"]
+    shutil.copy(server.keys, keys)
+    password.write_text("password")
+    command = [pathlib.Path(sys.executable).with_name("ansible-vault"), "encrypt", f"--vault-password-file={password}", keys]
+    subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=True)
+    Drill(server, tmp_path, f"--vault-password-file={password}", **given).report()
+
+
+@gate
+@pytest.mark.parametrize("program", WITH_STATIC_SEAL)
+def test_a_static_seal_needs_its_key_and_the_recovery_keys(program: str, tmp_path: pathlib.Path) -> None:
+    with SingleServer(program, tmp_path / "server", {"static": {}}) as server:
+        fill(server)
+        given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap")}
+    assert Drill(server, tmp_path, **given).report()["counts"]["secrets"] == SECRETS
+    report = Drill(server, tmp_path, **given, holdfast_shares_file=other_keys(server, tmp_path)).report("failed")
+    assert "the recovery keys give no root token" in report["reason"]
+    server.seal_key.write_text(os.urandom(32).hex())
+    assert "the seal key does not open the snapshot" in Drill(server, tmp_path, **given).report("failed")["reason"]
+
+
+@gate
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_only_the_archive_is_verified_for_a_key_service(program: str, tmp_path: pathlib.Path) -> None:
+    with transit_seal(HOLDFAST, tmp_path / "service") as seal, SingleServer(program, tmp_path / "server", {"transit": seal}) as server:
+        snapshot = save(server, tmp_path / "a.snap")
+    server.keys.unlink()
+    assert (
+        "the seal transit needs a key service" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("archive_only")["reason"]
+    )
+    snapshot.write_bytes(snapshot.read_bytes()[:-20])
+    Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("failed")
+
+
+@gate
+@any_product
+def test_a_snapshot_that_is_too_large_is_not_even_downloaded(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+    os.truncate(store(server, tmp_path, schedule), 1 << 40)
+    assert "MiB of memory, and only" in Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("refused")["reason"]
+
+
+# A step lasts for as long as its process is there. Each victim is identified by a word in its command line.
+STEPS = {"download": "hanging-rclone", "restore": "-config=server.json"}
+KILLS = [
+    ("restore", "memfd_create"),
+    *(pytest.param("download", victim, marks=gate) for victim in ("playbook", "worker", "memfd_create", "hanging-rclone")),
+    *(pytest.param("restore", victim, marks=gate) for victim in ("playbook", "worker", "bwrap", "import main; main()", "-config=")),
+]
+
+
+@any_product
+@pytest.mark.parametrize(("step", "victim"), KILLS)
+def test_nothing_is_left_after_a_kill(server: SingleServer, tmp_path: pathlib.Path, schedule: dict, step: str, victim: str) -> None:
+    store(server, tmp_path, schedule)
+    if step == "download":
+        (tmp_path / "bin").mkdir()
+        hang = f'{shutil.which("rclone")} "$@"; exec -a hanging-rclone sleep 600'
+        (tmp_path / "bin" / "rclone").write_text(f'#!/bin/bash\n[[ $* == cat*.snap ]] || exec {shutil.which("rclone")} "$@"\n{hang}\n')
+        (tmp_path / "bin" / "rclone").chmod(0o755)
+    drill, found = Drill(server, tmp_path, holdfast_snapshot_schedule=schedule), {}
+
+    def step_has_begun() -> list[int]:
+        found.clear()
+        found.update(descendants(drill.process.pid))
+        assert drill.process.poll() is None, drill.output
+        return [pid for pid, command in found.items() if STEPS[step] in command and os.kill(pid, signal.SIGSTOP) is None]
+
+    try:
+        until(step_has_begun)  # The stopped process keeps the drill from ending by itself.
+        secrets = [*server.shares(), *schedule["environment"].values()]
+        files = [path for path in tmp_path.rglob("*") if path.is_file() and path.name not in ("hosts.json", "settings.json")]
+        visible = " ".join([*found.values(), *(path.read_text(errors="replace") for path in files)])
+        assert [secret for secret in secrets if secret in visible] == []
+        named = {"playbook": drill.process.pid, "worker": next(pid for pid in found if "ansible-playbook" in found[pid])}
+        os.kill(named.get(victim) or next(pid for pid in (found if victim == "bwrap" else reversed(found)) if victim in found[pid]), 9)
+        assert drill.process.wait(100)
+        until(lambda: not any(map(is_running, found)))
+        assert not list(drill.scratch.iterdir())
+    finally:
+        for pid in filter(is_running, found):
+            os.kill(pid, signal.SIGKILL)
+        drill.process.kill()
+
+
+@gate
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_the_copy_writes_to_no_audit_device(program: str, tmp_path: pathlib.Path) -> None:
+    log = tmp_path / "audit" / "requests.log"
+    log.parent.mkdir()
+    with SingleServer(program, tmp_path / "server", settings=audited(program, "file", file_path=str(log))) as server:
+        enable_audit(server, "file", file_path=str(log))
+        fill(server)
+        snapshot = save(server, tmp_path / "a.snap")
+    before = log.read_bytes()
+    assert b"team/two" in before
+    Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report()
+    assert log.read_bytes() == before
+
+
+def audited(program: str, kind: str, **options: str) -> dict[str, t.Any]:
+    """Return the settings that declare an audit device, for the products that take it from their configuration."""
+    return {} if program.endswith("vault") else {"audit": [{kind: {"main": {"options": options}}}]}
+
+
+def enable_audit(server: SingleServer, kind: str, **options: str) -> None:
+    if server.program.endswith("vault"):
+        server.request("PUT", "sys/audit/main", {"type": kind, "options": options}).raise_for_status()
+
+
+@gate
+@pytest.mark.live
+@pytest.mark.skipif(not IS_VAULT, reason="only Vault keeps its audit devices in the snapshot")
+def test_a_socket_as_the_only_audit_device_is_named(tmp_path: pathlib.Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener, SingleServer(LIVE, tmp_path / "server") as server:
+        enable_audit(server, "socket", address=f"127.0.0.1:{listener.getsockname()[1]}")
+        snapshot = save(server, tmp_path / "a.snap")
+    assert "none of its audit devices works" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("refused")["reason"]
+
+
+@gate
+@pytest.mark.live
+@pytest.mark.skipif(not LIVE or IS_VAULT, reason="only OpenBao has namespaces")
+def test_the_secrets_of_namespaces_are_read(tmp_path: pathlib.Path) -> None:
+    with SingleServer(LIVE, tmp_path / "server") as server:
+        for path, body in (
+            ("sys/namespaces/a", {}),
+            ("a/sys/namespaces/b", {}),
+            ("a/b/sys/mounts/kv", {"type": "kv"}),
+            ("a/b/kv/x", {"v": 1}),
+        ):
+            server.request("POST", path, body).raise_for_status()
+        snapshot = save(server, tmp_path / "a.snap")
+    assert Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report()["counts"]["secrets"] == 1
+
+
+@pytest.fixture
+def postgres() -> t.Iterator[Postgres]:
+    if programs() is None:
+        pytest.skip(Postgres.missing)
+    with contextlib.closing(Postgres()) as found:
+        yield found
+
+
+@pytest.mark.live
+@needs_live
+def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(postgres: Postgres, tmp_path: pathlib.Path) -> None:
+    """The real server is stopped before the leases end. It removes the users once it is back, so the copy would have done so too."""
+
+    def users() -> int:
+        with psycopg.connect(postgres.url()) as connection:
+            return len(connection.execute("SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'").fetchall())
+
+    lease, log = 10, tmp_path / "audit.log"
+    with SingleServer(LIVE, tmp_path / "server") as server:
+        enable_audit(server, "file", file_path=str(log))
+        fill(server)
+        server.request("POST", "sys/mounts/database", {"type": "database"}).raise_for_status()
+        hosts = {"tcp": "host=127.0.0.1 sslmode=require", "socket": f"host={postgres.folder}"}
+        for name, host in hosts.items():
+            url = f"{host} port={postgres.port} user=holdfast password={PASSWORD} dbname=postgres"
+            settings = {"plugin_name": "postgresql-database-plugin", "connection_url": url, "allowed_roles": "*"}
+            server.request("POST", f"database/config/{name}", settings).raise_for_status()
+            role = {"db_name": name, "creation_statements": 'CREATE ROLE "{{name}}"', "default_ttl": lease}
+            server.request("POST", f"database/roles/{name}", role).raise_for_status()
+        for name in hosts:
+            server.request("GET", f"database/creds/{name}").raise_for_status()
+        expiry, snapshot = time.monotonic() + lease, save(server, tmp_path / "a.snap")
+        server.process.send_signal(signal.SIGSTOP)
+        audit = log.read_bytes() if IS_VAULT else b""
+        time.sleep(max(0.0, expiry - time.monotonic() - 5))  # The playbook waits at least 5 s for the stopped server.
+        assert Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report()["counts"]["secrets"] == SECRETS
+        assert users() == len(hosts)
+        assert not IS_VAULT or log.read_bytes() == audit
+        server.process.send_signal(signal.SIGCONT)
+        until(lambda: not users())
+
+
+def holdfast_archive(home: pathlib.Path) -> str:
+    """Build a holdfast archive from the sources in `home`."""
+    command = [sys.executable, str(home / "roles" / "holdfast_node" / "files" / "build_archive.py"), "--source", str(home / "node")]
+    target = f"cp3{sys.version_info[1]}-{platform.machine()}-{''.join(platform.libc_ver())}"
+    return str(json.loads(subprocess.check_output([*command, "--target", target, "--cache", str(home / "cache")]))["path"])
+
+
+@gate
+@any_product
+@pytest.mark.parametrize(("name", "reason"), [("core/keyring", "failed on it"), ("logical/", "these secrets differ: one/a, ")])
+def test_a_holdfast_that_cannot_read_the_data_fails(server: SingleServer, tmp_path: pathlib.Path, name: str, reason: str) -> None:
+    for part in ("node", "roles"):
+        shutil.copytree(ROOT / part, tmp_path / part, ignore=shutil.ignore_patterns("tests", ".*", "__pycache__"))
+    for path in (tmp_path / "node" / "src").rglob("*.py"):
+        path.write_text(path.read_text().replace(f'"{name}', f'"other-{name}'))
+    given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_node_archive": holdfast_archive(tmp_path)}
+    report = Drill(server, tmp_path, **given).report("failed")
+    assert report["reason"].startswith("the snapshot is good, but the upgrade")
+    assert reason in report["reason"]
+
+
+@gate
+@pytest.mark.live
+@needs_live
+def test_a_release_that_does_not_start_fails(tmp_path: pathlib.Path) -> None:
+    program = pathlib.Path(LIVE).name
+    release = tmp_path / f"{program}_9.9.9_linux_amd64.zip"
+    with zipfile.ZipFile(release, "w") as packed:
+        packed.writestr(program, pathlib.Path("/bin/false").read_bytes() + b"github.com/hashicorp/vault github.com/openbao/openbao 9.9.9")
+    with SingleServer(LIVE, tmp_path / "server") as server:
+        snapshot = save(server, tmp_path / "a.snap")
+    reason = Drill(server, tmp_path, holdfast_snapshot_file=snapshot, holdfast_release=release).report("failed")["reason"]
+    assert f"the upgrade to {release.name} failed on it: the server ended with status 1" in reason
+
+
+@gate
+@pytest.mark.skipif(
+    not (shutil.which("micromamba") or shutil.which("conda")), reason="there is no micromamba or conda to install Vault with"
+)
+def test_an_upgrade_of_vault_is_rehearsed(tmp_path: pathlib.Path) -> None:
+    with SingleServer(live_server.installed(live_server.OLDER), tmp_path / "server") as server:
+        fill(server)
+        snapshot = save(server, tmp_path / "a.snap")
+    release = live_server.release(LIVE if IS_VAULT else live_server.installed(live_server.VERSION), tmp_path)
+    report = Drill(server, tmp_path, holdfast_snapshot_file=snapshot, holdfast_release=release).report()
+    release.unlink()
+    assert (report["version"], report["upgrade"]["version"]) == (live_server.OLDER, live_server.VERSION)
+    assert "mount agent-registry/" in report["upgrade"]["added"]
+
+
+@gate
+def test_a_local_cluster_of_0_2_rehearses_its_upgrade_on_a_standby(tmp_path: pathlib.Path) -> None:
+    sources = subprocess.run(["git", "archive", RELEASE_0_2, "node", "roles"], cwd=ROOT, capture_output=True, check=False)
+    if sources.returncode:
+        pytest.skip("this checkout lacks the history with the release 0.2.0")
+    subprocess.run(["tar", "-x", "-C", tmp_path], input=sources.stdout, check=True)
+    cluster = LocalCluster(tmp_path / "state", holdfast_archive(tmp_path))
+    try:
+        cluster.play("build")
+        assert "Save a snapshot with the playbook snapshot" in cluster.play("drill", fails=True).output
+        cluster.play("snapshot")
+        said = cluster.play("drill").output
+        assert "with holdfast 0.2.0" in said
+        assert f"The drill on {cluster.leader()}" not in said
+        assert "upgrade: " not in said
+        cluster.archive, installed = build_archive(ROOT / ".state" / "cache"), sorted((cluster.state / "cluster" / "opt").iterdir())
+        said = cluster.play("drill", "-e", "holdfast_drill_host=n3").output
+        assert "The drill on n3 passed" in said
+        assert "reads the same secrets" in said
+        assert sorted((cluster.state / "cluster" / "opt").iterdir()) == installed
+    finally:
+        cluster.clean()
