@@ -91,13 +91,12 @@ import contextlib
 import json
 import os
 import pathlib
-import pwd
 import shutil
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice, job, timer
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice, job
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
@@ -112,16 +111,9 @@ SPEC: dict[str, dict[str, t.Any]] = {
 }
 
 
-def job_account() -> pwd.struct_passwd | None:
-    """Return the snapshot job's account if this process can switch to it. A network file system may deny access to root."""
-    with contextlib.suppress(KeyError):
-        return pwd.getpwnam(timer.ACCOUNT) if os.geteuid() == 0 else None
-    return None
-
-
 def download(params: t.Mapping[str, t.Any], given: t.Mapping[str, t.Any]) -> dict[str, str]:
     """Download the chosen snapshot into the task's temporary directory, as a file that the login user can read."""
-    target = Target(Schedule.parse({**params["schedule"], "environment": given["environment"]}), job_account())
+    target = Target(Schedule.parse({**params["schedule"], "environment": given["environment"]}))
     files = target.files()
     try:
         name = choice.choose(files, params["cluster_name"], params["snapshot"], given["now"], params["cluster_id"], params["rebuilt"])

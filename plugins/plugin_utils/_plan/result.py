@@ -145,6 +145,11 @@ class PlanResult(t.TypedDict, total=False):
     starting: list[str]
     recovery_warnings: list[str]
 
+    # drill
+    no_drill: str  # the reason why a workflow goes on without a drill
+    drilling: str
+    drill: Options  # the options of raft_drill that hold no secret
+
     # snapshot and restore
     snapshot_file: str
     older: Retention

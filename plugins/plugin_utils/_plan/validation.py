@@ -227,6 +227,17 @@ def check_old_keys_directory(plan: Plan) -> str:
     return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
 
 
+def check_drill(plan: Plan) -> str:
+    """Refuse a drill on a host outside the play, or of a snapshot that is named wrongly or twice."""
+    host, wanted = plan.variables.text("holdfast_drill_host"), plan.variables.text("holdfast_drill_from")
+    hosts = [name for name in plan.play_hosts if name in plan.wanted]
+    if host and host not in hosts:
+        return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
+    if wanted and not choice.is_valid(wanted):
+        return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
+    return "Set only one of holdfast_drill_from and holdfast_snapshot_file" if wanted and snapshot_given(plan) else ""
+
+
 def check_clean_confirmation(plan: Plan) -> str:
     """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
     if plan.variables.text("holdfast_clean") == plan.name:
@@ -368,6 +379,7 @@ SCHEDULE = (check_schedule, check_timer_can_run)
 RULES: dict[str, tuple[Rule, ...]] = {
     "build": (*BUILD, *SCHEDULE, check_config),
     "snapshot_schedule": (check_schedule_is_set, *SCHEDULE),
+    "drill": (check_drill, check_schedule),
     "configure": (check_config, check_config_is_set),
     "grow": (*BUILD, *SCHEDULE, check_ca_is_present),
     "upgrade": (*BUILD, *SCHEDULE),
