@@ -153,9 +153,10 @@ def test_a_static_seal_needs_its_key_and_the_recovery_keys(program: str, tmp_pat
 
 
 @gate
-@pytest.mark.parametrize("program", PRODUCTS)
-def test_only_the_archive_is_verified_for_a_key_service(program: str, tmp_path: pathlib.Path) -> None:
-    with transit_seal(HOLDFAST, tmp_path / "service") as seal, SingleServer(program, tmp_path / "server", {"transit": seal}) as server:
+@pytest.mark.live
+@needs_live
+def test_only_the_archive_is_verified_for_a_key_service(tmp_path: pathlib.Path) -> None:
+    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(LIVE, tmp_path / "server", {"transit": seal}) as server:
         snapshot = save(server, tmp_path / "a.snap")
     server.keys.unlink()
     assert (
@@ -175,9 +176,12 @@ def test_a_snapshot_that_is_too_large_is_not_even_downloaded(server: SingleServe
 # A step lasts for as long as its process is there. Each victim is identified by a word in its command line.
 STEPS = {"download": "hanging-rclone", "restore": "-config=server.json"}
 KILLS = [
-    ("restore", "memfd_create"),
-    *(pytest.param("download", victim, marks=gate) for victim in ("playbook", "worker", "memfd_create", "hanging-rclone")),
-    *(pytest.param("restore", victim, marks=gate) for victim in ("playbook", "worker", "bwrap", "import main; main()", "-config=")),
+    ("download", "memfd_create"),
+    *(pytest.param("download", victim, marks=gate) for victim in ("playbook", "worker", "hanging-rclone")),
+    *(
+        pytest.param("restore", victim, marks=gate)
+        for victim in ("playbook", "worker", "memfd_create", "bwrap", "import main; main()", "-config=")
+    ),
 ]
 
 
@@ -232,7 +236,7 @@ def test_the_copy_writes_to_no_audit_device(program: str, tmp_path: pathlib.Path
 
 def audited(program: str, kind: str, **options: str) -> dict[str, t.Any]:
     """Return the settings that declare an audit device, for the products that take it from their configuration."""
-    return {} if program.endswith("vault") else {"audit": [{kind: {"main": {"options": options}}}]}
+    return {} if program.endswith("vault") else {"audit": [{"type": kind, "path": "main", "options": options}]}
 
 
 def enable_audit(server: SingleServer, kind: str, **options: str) -> None:

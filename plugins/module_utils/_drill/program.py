@@ -46,8 +46,10 @@ def executable(server: Installation) -> str:
 
 def product(module: AnsibleModule, program: str) -> tuple[Product, str]:
     """Return the product and version of an executable. Raise Refused if it does not tell them."""
-    _status, output, error = module.run_command([program, "version"])
-    found = re.match(r"(\w+) v(\S+)", output)
+    # Some releases of Vault create a directory in HOME and start a D-Bus daemon with every command.
+    quiet = {"HOME": os.devnull, "DBUS_SESSION_BUS_ADDRESS": os.devnull}
+    _status, output, error = module.run_command([program, "version"], environ_update=quiet)
+    found = re.search(r"(?m)^(\w+) v(\d\S+)", output)
     if not found or found[1] not in KINDS:
         raise Refused(f"{program} does not tell its version: {' '.join((error or output).split())[-200:]}. Repair the installation")
     return KINDS[found[1]], found[2]
