@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 CHUNK = 1 << 18
 REDIRECT = 307
 CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
+T = t.TypeVar("T")
 Body = t.Mapping[str, t.Any]
 
 
@@ -37,40 +38,33 @@ class Api:
 
     def request(self, method: str, path: str, body: Body | None = None) -> Body:
         """Send a request and return the response's JSON body. A standby's redirect to the leader is followed once."""
-        with self._response(method, path, body, follows=True) as response:
-            return _decoded(response.read())
+        pieces: list[bytes] = []
+        self._exchange(method, path, body, pieces.append, follows=True)
+        return _decoded(b"".join(pieces))
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> None:
         """Pass the body of `GET path` to `write` piece by piece. The caller must check that it is complete."""
-        for piece in self._pieces(path):
-            write(piece)
+        self._exchange("GET", path, None, write, follows=False)
 
-    def _pieces(self, path: str) -> t.Iterator[bytes]:
-        with self._response("GET", path, None, follows=False) as response:
-            while piece := response.read(CHUNK):
-                yield piece
-
-    @contextlib.contextmanager
-    def _response(self, method: str, path: str, body: Body | None, follows: bool) -> t.Iterator[http.client.HTTPResponse]:
+    def _exchange(self, method: str, path: str, body: Body | None, write: t.Callable[[bytes], t.Any], follows: bool) -> None:
+        """Send a request, and pass the response's body to `write`. An error of `write` is raised as it is."""
         where = f"{self.url}/v1/{path}"
         headers = {"X-Vault-Request": "true", **({"X-Vault-Token": self.token} if self.token else {})}
-        try:
-            with contextlib.closing(self._connect()) as connection:
-                connection.request(method, f"/v1/{path}", None if body is None else json.dumps(body), headers)
-                response = connection.getresponse()
-                leader = urlsplit(response.getheader("Location", ""))
-                if response.status == REDIRECT and follows and leader.scheme == urlsplit(self.url).scheme:
-                    other = dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")
-                    with other._response(method, path, body, follows=False) as redirected:
-                        yield redirected
-                elif response.status in (200, 204):
-                    yield response
-                else:
-                    errors = [" ".join(str(error).split()) for error in _decoded(response.read()).get("errors") or ()]
-                    text = f"{where} answered {response.status}: {'; '.join(errors) or 'no reason given'}"
-                    raise CLASSES.get(response.status, ApiError)(text, response.status, where, errors)
-        except (OSError, http.client.HTTPException) as exc:
-            raise Unreachable(f"the request to {where} failed: {getattr(exc, 'strerror', None) or exc}") from exc
+        with contextlib.closing(_attempt(where, self._connect)) as connection:
+            _attempt(where, lambda: connection.request(method, f"/v1/{path}", None if body is None else json.dumps(body), headers))
+            response = _attempt(where, connection.getresponse)
+            leader = urlsplit(response.getheader("Location", ""))
+            if response.status == REDIRECT and follows and leader.scheme == urlsplit(self.url).scheme:
+                dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")._exchange(method, path, body, write, follows=False)
+            elif response.status in (200, 204):
+                while piece := _attempt(where, lambda: response.read(CHUNK)):
+                    write(piece)
+                if response.length:
+                    raise Unreachable(f"the response of {where} ended early")
+            else:
+                errors = [" ".join(str(error).split()) for error in _decoded(_attempt(where, response.read)).get("errors") or ()]
+                text = f"{where} answered {response.status}: {'; '.join(errors) or 'no reason given'}"
+                raise CLASSES.get(response.status, ApiError)(text, response.status, where, errors)
 
     def _connect(self) -> http.client.HTTPConnection:
         parts = urlsplit(self.url)
@@ -86,6 +80,14 @@ class Api:
                 context.load_default_certs()
             connection.sock = context.wrap_socket(connection.sock, server_hostname=self.tls_server_name or host)
         return connection
+
+
+def _attempt(where: str, step: t.Callable[[], T]) -> T:
+    """Run one step of the request to `where`. Raise Unreachable if the connection fails."""
+    try:
+        return step()
+    except (OSError, http.client.HTTPException) as exc:
+        raise Unreachable(f"the request to {where} failed: {getattr(exc, 'strerror', None) or exc}") from exc
 
 
 def _decoded(content: bytes) -> Body:

@@ -33,6 +33,13 @@ OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delet
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
 # These requests may be denied. They only check that a server responds, or look at token renewal, which the default policy allows.
 NEEDLESS = {("sys/mounts", "read"), ("auth/token/lookup-self", "read")}
+# The scheduled job runs on the hosts. tests/playbooks/test_scheduled_job.py tries these permissions with real servers.
+OF_THE_JOB = {
+    *(("holdfast/snapshot", capability) for capability in ("create", "read", "update", "delete")),
+    ("auth/token/lookup-self", "read"),
+    ("auth/token/renew-self", "update"),
+    ("auth/token/revoke-self", "update"),
+}
 
 
 class Work:
@@ -109,7 +116,7 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
     work = Work(lab, tmp_path)
     getattr(work, job)()
     optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()  # The policy default has it, too.
-    assert asked(work.cluster) - NEEDLESS == rights(job) - optional
+    assert (asked(work.cluster) - NEEDLESS) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
 
 def test_every_policy_is_written_and_tested() -> None:
