@@ -128,6 +128,8 @@ class Actions:
     def lose(self, name: str) -> None:
         """Destroy a machine and its disk without shutting it down."""
         self._lab.machines[name].lose()
+        if not any(machine.running for machine in self._lab.machines.values()):
+            self._detector.follow({})
 
     def play(
         self,
