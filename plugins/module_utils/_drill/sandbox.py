@@ -22,13 +22,15 @@ PROGRAM, SNAPSHOT = "drill.pyz", "snapshot"
 # Not all of /usr, because software in /usr/local may keep its data and sockets there.
 SYSTEM = ("/bin", "/lib", "/lib64", "/usr/bin", "/usr/lib", "/usr/lib64", "/usr/share/zoneinfo", "/etc/alternatives", "/etc/ld.so.cache")
 ISOLATION = ("--unshare-all", "--die-with-parent", "--as-pid-1", "--new-session", "--cap-drop", "ALL")
+# OpenBao and Vault create the missing directories of an audit log with mode 0600, and could not enter them without this.
+CAPABILITIES = ("--cap-add", "CAP_DAC_OVERRIDE")
 START = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__.rpartition('.')[0]}.inside import main; main()"
 POLL_S = 0.25
 
 
 def command(places: t.Sequence[str], files: t.Mapping[str, int]) -> list[str]:
     """Return the beginning of a command that runs in the sandbox. `files` maps names in its home directory to open files to copy there."""
-    words = ["bwrap", *ISOLATION, "--dev", "/dev", "--dir", "/tmp", "--dir", HOME, "--chdir", HOME]
+    words = ["bwrap", *ISOLATION, *CAPABILITIES, "--dev", "/dev", "--dir", "/tmp", "--dir", HOME, "--chdir", HOME]
     bound: list[str] = []
     for place in sorted({*SYSTEM, *places}):
         if not any(place.startswith(f"{parent}/") for parent in bound):

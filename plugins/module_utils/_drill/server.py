@@ -159,10 +159,10 @@ class Server:
         raise RaftError(f"the server did not {goal} within {self._patience} s. {self._last_error()}")
 
     def _last_error(self) -> str:
-        """Return a sentence with the last error in the server's log, or else with its last line."""
+        """Return a sentence with the last errors in the server's log, or else with its last line."""
         lines = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace").strip().splitlines()
-        errors = [line for line in lines if "error" in line.lower() and "expiration:" not in line] or lines
-        return f"Its log says: {errors[-1].strip()[:300]}" if errors else "Its log is empty"
+        errors = [line for line in lines if "error" in line.lower() and "expiration:" not in line] or lines[-1:]
+        return f"Its log says: {' '.join(line.strip()[:400] for line in errors[-2:])}" if errors else "Its log is empty"
 
 
 def _rejects(api: Api) -> bool:
