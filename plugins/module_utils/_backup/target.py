@@ -10,10 +10,13 @@ rclone reports success for some objects that do not exist, so every transfer is 
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import hashlib
 import json
 import os
+import pwd
 import re
+import signal
 import subprocess
 import tempfile
 import threading
@@ -23,6 +26,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
 
+ACCOUNT = "holdfast-snapshot"  # The snapshot job runs as this account.
+PR_SET_PDEATHSIG = 1
 CHUNK = 1 << 18
 DIRECTORY_NOT_FOUND = 3  # An exit status of rclone.
 REQUEST_TIMEOUT_S = 120.0
@@ -49,13 +54,9 @@ class RcloneError(RaftError):
 
 
 class Target:
-    """A directory or remote that holds snapshots. Every method raises RaftError if rclone fails.
+    """A directory or remote that holds snapshots. Every method raises RaftError if rclone fails."""
 
-    `setup` is called in each new process, before it becomes rclone.
-    """
-
-    def __init__(self, schedule: Schedule, setup: t.Callable[[], None] | None = None) -> None:
-        self._setup = setup
+    def __init__(self, schedule: Schedule) -> None:
         self.place = schedule.to
         self._given = schedule.environment
 
@@ -126,6 +127,10 @@ class Target:
     ) -> None:
         """Run rclone and pass its output to `write`. The credentials are in its environment, which other accounts cannot read."""
         inherited = {name: os.environ[name] for name in ("PATH", "HOME", "TMPDIR") if name in os.environ}
+        identity: dict[str, t.Any] = {}
+        if account := _job_account():
+            user, group, inherited["HOME"] = account.pw_uid, account.pw_gid, account.pw_dir
+            identity = {"user": user, "group": group, "extra_groups": os.getgrouplist(ACCOUNT, group), "cwd": "/"}
         with contextlib.ExitStack() as stack:
             errors = stack.enter_context(tempfile.TemporaryFile())
             try:
@@ -135,7 +140,8 @@ class Target:
                     stdin=subprocess.DEVNULL,
                     stdout=subprocess.PIPE,
                     stderr=errors,
-                    preexec_fn=self._setup,
+                    preexec_fn=_end_with_parent(),
+                    **identity,
                 )
             except FileNotFoundError:
                 raise RaftError("rclone is not installed; install the package rclone") from None
@@ -159,3 +165,22 @@ class Target:
                 text = text.replace(value, "(hidden)")
         last = re.split(r"(?m)^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d ", text)[-1]
         return " ".join(last.split())[:400] or "it gave no reason"
+
+
+def _job_account() -> pwd.struct_passwd | None:
+    """Return the snapshot job's account if this process can switch to it. A network file system may deny access to root."""
+    with contextlib.suppress(KeyError):
+        return pwd.getpwnam(ACCOUNT) if os.geteuid() == 0 else None
+    return None
+
+
+def _end_with_parent() -> t.Callable[[], None]:
+    """Return a function for a new process to call, so that it is killed when this process ends."""
+    prctl, parent = ctypes.CDLL(None).prctl, os.getpid()
+
+    def setup() -> None:
+        prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+        if os.getppid() != parent:
+            os._exit(1)
+
+    return setup

@@ -22,12 +22,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import METRICS_DIR, Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import ACCOUNT
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import SYSTEMD
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
-ACCOUNT = "holdfast-snapshot"
 SETTINGS_ROOT, STATE_ROOT = f"/etc/{ACCOUNT}", f"/var/lib/{ACCOUNT}"
 PROGRAM = "job.pyz"
 PUBLIC_FILE, PUBLIC_DIRECTORY = Owner("root", "root", 0o644), Owner("root", "root", 0o755)

@@ -11,14 +11,12 @@ anonymous memory, which the kernel frees when the process ends in any way. Its c
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import dataclasses
 import hashlib
 import json
 import os
 import pathlib
 import resource
-import signal
 import sys
 import threading
 import time
@@ -41,7 +39,6 @@ START = (
     "import os, sys; program = open(os.memfd_create('drill'), 'w+b'); program.write(sys.stdin.buffer.read(int(sys.argv[1]))); "
     f"program.flush(); sys.path.insert(0, '/proc/self/fd/%d' % program.fileno()); from {__name__} import main; main(program)"
 )
-PR_SET_PDEATHSIG = 1
 HEARTBEAT_S = 0.5
 OUTPUT = threading.Lock()  # Keeps the heartbeat out of the report.
 
@@ -87,7 +84,7 @@ class Drill:
 
     def _download(self, schedule: Schedule) -> Selection:
         order, report = self._order, self._report
-        target = Target(schedule, _rclone_setup(schedule.directory))
+        target = Target(schedule)
         report.source = target.place
         selection = Selection.of(target.files(), target.place, order.cluster, order.snapshot, order.running, time.time())
         report.file, report.warnings = selection.name.file, selection.warnings
@@ -157,25 +154,6 @@ def _copy(source: t.BinaryIO, target: t.BinaryIO, size: int) -> str:
         digest.update(piece)
         left -= len(piece)
     return digest.hexdigest() if size else ""
-
-
-def _rclone_setup(directory: str) -> t.Callable[[], None]:
-    """Return a function that makes rclone's process end with this one.
-
-    A network file system may deny root access to the target `directory`. In that case rclone runs as the directory's owner.
-    """
-    prctl, parent = ctypes.CDLL(None).prctl, os.getpid()
-    owner = os.stat(directory) if os.geteuid() == 0 and os.path.isdir(directory) and not os.access(directory, os.R_OK) else None
-
-    def setup() -> None:
-        if owner:
-            os.setgid(owner.st_gid)
-            os.setuid(owner.st_uid)
-        prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-        if os.getppid() != parent:
-            os._exit(1)
-
-    return setup
 
 
 def _end_with_the_controller() -> None:
