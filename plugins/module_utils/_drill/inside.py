@@ -13,6 +13,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -26,10 +27,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents impo
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.sandbox import SNAPSHOT
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.server import LOG, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import release
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
+# Vault logs only a stack trace if it cannot audit the request for a root token.
+AUDIT_FAILURE = re.compile("failed to audit|handleAuditNonLogical")
 GRACE_S = 10  # The program outside normally enforces the time limit, and reports it.
 
 
@@ -40,8 +43,8 @@ def drill(order: Order, found: dict[str, t.Any]) -> None:
         server.restore()
         found.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
         contents = Reader(server.api).read()
-    except ApiError as exc:
-        if exc.status >= 500 and "failed to audit" in pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace"):
+    except RaftError:
+        if AUDIT_FAILURE.search(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")):
             raise Refused(
                 "the restored server answers no request, because none of its audit devices works without a network. Enable a file "
                 "audit device beside the socket device, and save a new snapshot"
