@@ -173,6 +173,33 @@ def test_a_snapshot_that_is_too_large_is_not_even_downloaded(server: SingleServe
     assert "MiB of memory, and only" in Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("refused")["reason"]
 
 
+@gate
+@any_product
+def test_a_cluster_that_allows_no_drill_fails_it_except_in_a_workflow(server: SingleServer, tmp_path: pathlib.Path) -> None:
+    for given, status in (({}, 2), ({"holdfast_result_snapshot": "/saved.dump"}, 0)):
+        drill = Drill(server, tmp_path, holdfast_storage="postgresql", **given)
+        assert drill.process.wait() == status, drill.output
+        assert "No drill is possible, because the data is in PostgreSQL" in drill.output
+
+
+@gate
+@any_product
+@pytest.mark.parametrize(
+    ("argument", "status", "said"),
+    [
+        ("--check", 0, "no snapshot is restored in check mode"),
+        ("-eholdfast_drill_host=n9", 2, "must be one of the cluster's hosts in this run: n1"),
+        ("-eholdfast_drill_from=../x", 2, "must be a cluster ID or the name of a stored snapshot"),
+    ],
+)
+def test_check_mode_and_bad_variables_restore_nothing(
+    server: SingleServer, tmp_path: pathlib.Path, argument: str, status: int, said: str
+) -> None:
+    drill = Drill(server, tmp_path, argument)
+    assert drill.process.wait() == status, drill.output
+    assert said in drill.output
+
+
 # A step lasts for as long as its process is there. Each victim is identified by a word in its command line.
 STEPS = {"download": "hanging-rclone", "restore": "-config=server.json"}
 KILLS = [

@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 # Variables that plays export or set internally.
-HANDED_ON = {"holdfast_result_leader", "holdfast_result_members", "holdfast_result_snapshot"}
+HANDED_ON = {"holdfast_result_drill", "holdfast_result_leader", "holdfast_result_members", "holdfast_result_snapshot"}
 OWN = {*HANDED_ON, "holdfast_retired", "holdfast_node", "holdfast_pki", "holdfast_state_dir"}
 
 PLAYBOOKS = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
