@@ -98,6 +98,20 @@ def test_a_damaged_snapshot_fails_although_its_checksum_matches(server: SingleSe
     assert reason.startswith(f"{stored.name} is not a complete snapshot")
 
 
+@gate
+@pytest.mark.parametrize("program", PRODUCTS[:1] if IS_VAULT else PRODUCTS)  # Vault refuses such names.
+def test_secrets_with_several_slashes_in_a_row_are_read(program: str, tmp_path: pathlib.Path) -> None:
+    paths = ["one/https:%2F%2Fhost", "one/b%2F%2F%2Fc"]
+    if program == HOLDFAST:  # OpenBao's KV version 2 lists such a secret under a name that it cannot read.
+        paths.append("team/two/data/https:%2F%2Fhost")
+    with SingleServer(program, tmp_path / "server") as server:
+        fill(server)
+        for path in paths:
+            server.request("POST", path, {"data": {"v": VALUE}}).raise_for_status()
+        snapshot = save(server, tmp_path / "a.snap")
+    assert Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report()["counts"]["secrets"] == SECRETS + len(paths)
+
+
 def test_wrong_keys_fail(server: SingleServer, tmp_path: pathlib.Path) -> None:
     given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_shares_file": other_keys(server, tmp_path)}
     assert "the unseal keys do not open the snapshot" in Drill(server, tmp_path, **given).report("failed")["reason"]
@@ -190,6 +204,7 @@ def test_a_cluster_that_allows_no_drill_fails_it_except_in_a_workflow(server: Si
         ("--check", 0, "no snapshot is restored in check mode"),
         ("-eholdfast_drill_host=n9", 2, "must be one of the cluster's hosts in this run: n1"),
         ("-eholdfast_drill_from=../x", 2, "must be a cluster ID or the name of a stored snapshot"),
+        ("-eholdfast_restore_from=1a2b3c4d", 2, "set holdfast_drill_from"),
     ],
 )
 def test_check_mode_and_bad_variables_restore_nothing(

@@ -125,10 +125,10 @@ class Reader:
             return []
 
     def _get(self, path: str, query: str = "") -> Body:
-        attempt = 1
+        attempt, encoded = 1, quote(path).replace("//", "/%2F")  # A server redirects a path with two slashes in a row.
         while True:
             try:
-                return self._api.request("GET", quote(path) + query).get("data") or {}
+                return self._api.request("GET", encoded + query).get("data") or {}
             except ApiError as exc:
                 if attempt == ATTEMPTS or not (exc.status == http.HTTPStatus.TOO_MANY_REQUESTS or exc.says("upgrading")):
                     reason = "; ".join(exc.errors) or "no reason given"

@@ -235,6 +235,8 @@ def check_drill(plan: Plan) -> str:
         return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
     if wanted and not choice.is_valid(wanted):
         return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
+    if plan.variables.text("holdfast_restore_from") not in ("", choice.LATEST) and not (wanted or snapshot_given(plan)):
+        return "The drill does not use holdfast_restore_from, and would try another snapshot. To try that one, set holdfast_drill_from"
     return "Set only one of holdfast_drill_from and holdfast_snapshot_file" if wanted and snapshot_given(plan) else ""
 
 
