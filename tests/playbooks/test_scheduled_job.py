@@ -19,10 +19,12 @@ from local_cluster import free_base
 from scheduled import ScheduledJob, needs_rclone
 from single_server import HOLDFAST, Api, SingleServer
 
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import api
+from ansible_collections.holdfast.raft.plugins.module_utils._backup import job as program
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, ArchiveError
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
 pytestmark = [pytest.mark.slow, needs_rclone]
@@ -128,6 +130,48 @@ def test_a_snapshot_that_another_leader_stores_meanwhile_wins(job: ScheduledJob,
     wrap_rclone(job, f'[ "$1" = copyto ] && touch {store}/{other} {store}/{other}.sha256; real "$@"')
     assert "another leader" in job.run()
     assert set(contents(store)) == {other, f"{other}.sha256"}
+
+
+@any_product
+def test_a_full_disk_is_reported_in_the_record(job: ScheduledJob) -> None:
+    command = ["sh", "-c", 'ulimit -f 0; exec "$@"', "sh", *job.command()]
+    done = subprocess.run(command, env={"PATH": job.path}, cwd=job.home, capture_output=True, text=True, check=False)
+    assert "Traceback" not in done.stderr
+    assert (done.returncode, "make room" in job.record.error) == (1, True)
+
+
+@any_product
+def test_a_snapshot_is_stored_although_the_token_cannot_be_renewed(job: ScheduledJob, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A renewal is a write, which a cluster with full disks refuses."""
+    real = api.Api.request
+
+    def request(client: api.Api, method: str, path: str, body: api.Body | None = None) -> api.Body:
+        if path == "auth/token/renew-self":
+            raise ApiError("no space left on device", 500, path, [])
+        return real(client, method, path, body)
+
+    monkeypatch.setattr(api.Api, "request", request)
+    monkeypatch.setattr(program, "RENEW_AFTER_S", -1)
+    job.command()
+    assert "stored" in program.Job(program.Settings.read(job.home), job.token, None).run()
+
+
+@any_product
+def test_a_time_from_a_wrong_clock_does_not_stay_in_the_metric(job: ScheduledJob) -> None:
+    job.server.request("PUT", "holdfast/snapshot", {"every": 3600, "stored": int(time.time()) + 86400}).raise_for_status()
+    wrap_rclone(job, "exit 1")
+    job.run(fails=True)
+    assert '_stored_timestamp_seconds{cluster="holdfast"} 0\n' in (job.home / "state" / "metrics.prom").read_text()
+
+
+@any_product
+def test_a_name_from_a_clock_that_was_ahead_does_not_displace_the_last_snapshot(job: ScheduledJob, store: pathlib.Path) -> None:
+    job.run()
+    last = SnapshotName.parse(job.record.file)
+    for ending in ("", ".sha256"):
+        (store / (SnapshotName(last.time + 200, last.cluster, last.cluster_id).file + ending)).write_text("older data")
+    job.run()
+    assert {last.file, f"{last.file}.sha256"} <= set(contents(store))
 
 
 def test_the_token_may_do_nothing_else(job: ScheduledJob) -> None:

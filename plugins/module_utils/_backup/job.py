@@ -23,7 +23,7 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import names, record
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM, SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
@@ -128,7 +128,7 @@ class Job:
             with contextlib.suppress(Forbidden):
                 token = self._api.request("GET", "auth/token/lookup-self")["data"]
                 if token["creation_ttl"] - token["ttl"] > min(RENEW_AFTER_S, token["creation_ttl"] / 4):
-                    self._api.request("PUT", "auth/token/renew-self", {})
+                    self._write("auth/token/renew-self", {}, "the job's token could not be renewed")
                 return
             time.sleep(1)
         raise RaftError(DEAD_TOKEN)
@@ -136,6 +136,8 @@ class Job:
     def _lead(self) -> str:
         """Store a snapshot if one is due, delete the surplus ones, and update the record."""
         said = ""
+        if self._record.is_ahead(time.time()):  # That time would keep the alert from firing.
+            self._note(stored=0, file="")
         try:
             files = self._target.files()
             newest = max((name.time for name in self._complete(files)), default=0)
@@ -148,8 +150,8 @@ class Job:
                 raise RaftError(f"{self._target.place} does not list the snapshot that was just stored")
             self._note(stored=stored[-1].time, file=stored[-1].file)
             self._delete_surplus(files)
-        except RaftError as exc:
-            self._note(error=str(exc))
+        except (RaftError, OSError) as exc:
+            self._note(error=_reason(exc))
             raise
         self._note(error="")
         return said
@@ -208,18 +210,23 @@ class Job:
         """Delete all but the newest `keep` snapshots. The checksum goes last, because a snapshot without one would stay for ever."""
         keep = self._schedule.keep
         for name in self._complete(files)[:-keep] if keep else ():
-            self._target.delete(name.file)
-            self._target.delete(name.file + CHECKSUM)
+            if name.time != self._record.begun:  # This one has the newest data, even if a wrong clock has given others later names.
+                self._target.delete(name.file)
+                self._target.delete(name.file + CHECKSUM)
 
     def _note(self, **fields: t.Any) -> None:
-        """Update the record in the cluster. A cluster that refuses writes must still get its snapshot, so a failure is only logged."""
+        """Update the record in the cluster."""
         updated = dataclasses.replace(self._record, every=self._schedule.every, target=self._target.place, **fields)
         if updated != self._record:
             self._record = updated
-            try:
-                self._api.request("PUT", record.PATH, dataclasses.asdict(updated))
-            except (ApiError, Unreachable) as exc:
-                sys.stderr.write(f"the record {record.PATH} could not be written: {exc}\n")
+            self._write(record.PATH, dataclasses.asdict(updated), f"the record {record.PATH} could not be written")
+
+    def _write(self, path: str, body: Body, failure: str) -> None:
+        """Write to the cluster. One that refuses writes must still get its snapshot, so an error is only logged, after `failure`."""
+        try:
+            self._api.request("PUT", path, body)
+        except (ApiError, Unreachable) as exc:
+            sys.stderr.write(f"{failure}: {exc}\n")
 
     def _write_metrics(self) -> None:
         """Write the record's times for the textfile collector of Prometheus's node exporter."""
@@ -238,6 +245,11 @@ class Job:
             partial.replace(self._state / METRICS)
 
 
+def _reason(error: Exception) -> str:
+    """Return the message for an error of the job."""
+    return f"the job cannot use its local files ({error}); if a disk is full, make room" if isinstance(error, OSError) else str(error)
+
+
 def _interrupt(_number: int, _frame: t.Any) -> None:
     raise RaftError("the job was stopped before it had finished")
 
@@ -252,10 +264,10 @@ def main() -> int:
     error.unlink(missing_ok=True)
     try:
         said = Job(settings, (directory / TOKEN).read_text(encoding="utf-8").strip(), Request.read(directory)).run()
-    except RaftError as exc:
-        sys.stderr.write(f"{exc}\n")
+    except (RaftError, OSError) as exc:
+        sys.stderr.write(f"{_reason(exc)}\n")
         with contextlib.suppress(OSError):
-            error.write_text(str(exc), encoding="utf-8")
+            error.write_text(_reason(exc), encoding="utf-8")
         return 1
     sys.stdout.write(f"{said}\n" if said else "")
     return 0

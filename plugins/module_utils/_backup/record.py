@@ -9,6 +9,8 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CLOCK_TOLERANCE_S
+
 MOUNT = "holdfast"  # A KV version 1 mount.
 PATH = f"{MOUNT}/snapshot"
 OVERDUE_INTERVALS = 2
@@ -36,6 +38,10 @@ class Record:
         """Return the record in a response's data. Fields that are unknown or of the wrong type are ignored."""
         defaults = dataclasses.asdict(cls())
         return cls(**{name: value for name, value in data.items() if name in defaults and isinstance(value, type(defaults[name]))})
+
+    def is_ahead(self, now: float) -> bool:
+        """Return whether the newest stored snapshot has a time in the future, so that its age is unknown."""
+        return self.stored > now + CLOCK_TOLERANCE_S
 
     def is_overdue(self, now: float) -> bool:
         """Return whether the newest stored snapshot is older than twice the interval, or there is none."""

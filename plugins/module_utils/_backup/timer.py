@@ -33,6 +33,8 @@ PROGRAM = "job.pyz"
 PUBLIC_FILE, PUBLIC_DIRECTORY = Owner("root", "root", 0o644), Owner("root", "root", 0o755)
 PRIVATE_FILE, PRIVATE_DIRECTORY = Owner("root", ACCOUNT, 0o640), Owner("root", ACCOUNT, 0o750)
 SHORTEST_TIME_LIMIT_S = 3600
+# systemd gives each run its own /tmp and /var/tmp, and deletes them afterwards. The job's own directories are removed with it.
+TEMPORARY = ("/tmp", "/var/tmp", STATE_ROOT, SETTINGS_ROOT)
 
 SERVICE = """# Managed by Ansible, with holdfast.raft.snapshot_job: changes made here do not last.
 [Unit]
@@ -94,6 +96,9 @@ class Timer:
         changes, schedule, installed = self.changes, settings.schedule, self._installed()
         if schedule.metrics_dir and not os.path.isdir(schedule.metrics_dir):
             raise RaftError(f"metrics_dir: there is no directory {schedule.metrics_dir}. Install the node exporter first")
+        for place in TEMPORARY if schedule.directory else ():
+            if f"{os.path.realpath(schedule.directory)}/".startswith(f"{os.path.realpath(place)}/"):
+                raise RaftError(f"snapshots in or below {place} would be deleted with the job's own files. Set `to` to another directory")
         if schedule.directory and not os.path.isdir(os.path.dirname(schedule.directory)):
             raise RaftError(f"there is no directory {os.path.dirname(schedule.directory)} for the snapshots. Create or mount it first")
         changes.account(ACCOUNT, ACCOUNT, STATE_ROOT)

@@ -179,11 +179,15 @@ def snapshot_overdue(evidence: Evidence) -> t.Iterator[Fault]:
     known = evidence.observed.snapshots
     if known is None:
         return
+    now = evidence.observed.time + next((node.clock_offset or 0 for node in evidence.nodes if node.is_leader), 0)
     if not known.every:
         if evidence.controller.has_schedule:
             cause = "the inventory has holdfast_snapshot_schedule, but no snapshot job has reported to this cluster"
             yield Fault("", cause, "Install the job", [playbook("snapshot_schedule")])
-    elif known.is_overdue(evidence.observed.time + next((node.clock_offset or 0 for node in evidence.nodes if node.is_leader), 0)):
+    elif known.is_ahead(now):
+        cause = f"the last snapshot in {known.target} is dated {_date(known.stored)}, so a clock is or was wrong, and its age is unknown"
+        yield Fault("", cause, *_snapshot_remedy(evidence))
+    elif known.is_overdue(now):
         cause = f"no snapshot has been stored in {known.target}"
         if known.stored:
             cause += f" since {_date(known.stored)}, although one is due every {known.every} seconds"

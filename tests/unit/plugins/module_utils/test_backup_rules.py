@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import types
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, names, timer
@@ -48,6 +50,23 @@ def test_invalid_schedules_are_refused_without_their_secrets(given: object, mess
     with pytest.raises(RaftError, match=message) as refusal:
         Schedule.parse(given)
     assert "s3cret" not in str(refusal.value)
+
+
+@pytest.mark.parametrize(
+    ("to", "message"),
+    [
+        ("/tmp/backups", "below /tmp"),
+        ("/var/tmp", "below /var/tmp"),
+        ("/usr/../tmp/backups", "below /tmp"),
+        ("/var/lib/holdfast-snapshot/c", "below /var/lib/holdfast-snapshot"),
+        ("/tmp-missing/backups", "Create or mount it first"),
+    ],
+)
+def test_a_directory_that_would_lose_the_snapshots_is_refused(to: str, message: str) -> None:
+    installation = timer.Timer(types.SimpleNamespace(check_mode=True), "c", "")
+    with pytest.raises(RaftError, match=message):
+        installation.install(job.Settings("c", "u", "", "", "s", Schedule(to)), b"", "")
+    assert not installation.changes.done
 
 
 def test_credentials_are_not_in_the_diff_or_in_errors() -> None:
