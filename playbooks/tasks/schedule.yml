@@ -11,4 +11,19 @@
     state: "{{ holdfast_plan.schedule }}"
     snapshot_now: "{{ _hf_snapshot_now | default(false) }}"
   become: "{{ _hf_become }}"
+  register: _hf_job
   when: holdfast_plan.schedule | length > 0
+
+- name: Warn that no snapshot was stored
+  ansible.builtin.debug:
+    msg: >-
+      WARNING: no snapshot was stored, because none of this run's hosts is the leader. Unseal the cluster if necessary, and run the playbook
+      holdfast.raft.snapshot_schedule without --limit
+  run_once: true
+  when:
+    - holdfast_plan.schedule == 'present'
+    - not ansible_check_mode
+    - _hf_jobs | length > 0
+    - _hf_jobs | selectattr('leader', 'defined') | selectattr('leader') | list | length == 0
+  vars:
+    _hf_jobs: "{{ ansible_play_hosts | map('extract', hostvars, '_hf_job') | select('defined') | reject('skipped') | list }}"

@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import V
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import install_package, pack
 
 POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
+NO_TOKEN_YET = "a sealed server got no snapshot job. After unsealing, run the playbook holdfast.raft.snapshot_schedule"
 CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
 
 
@@ -54,7 +55,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             install_package(self, task_vars, "rclone")
             done = self._call(options, given, task_vars)
         if done.get("needs") == "token":
-            done = self._call(options, {**given, "token": self._new_token(api, task_vars)}, task_vars)
+            try:
+                token = self._new_token(api, task_vars)
+            except RaftError:
+                if not done["sealed"]:
+                    raise
+                return {"changed": False, "warnings": [NO_TOKEN_YET]}
+            done = self._call(options, {**given, "token": token}, task_vars)
         if done.get("needs"):
             raise RaftError(f"{done['needs']} was installed, but is not on the PATH of this host")
         return done

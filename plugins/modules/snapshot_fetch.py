@@ -92,6 +92,7 @@ import json
 import os
 import pathlib
 import shutil
+import time
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -116,7 +117,8 @@ def download(params: t.Mapping[str, t.Any], given: t.Mapping[str, t.Any]) -> dic
     target = Target(Schedule.parse({**params["schedule"], "environment": given["environment"]}))
     files = target.files()
     try:
-        name = choice.choose(files, params["cluster_name"], params["snapshot"], given["now"], params["cluster_id"], params["rebuilt"])
+        now = max(given["now"], time.time())  # Either clock may be behind, which would hide the newest snapshots.
+        name = choice.choose(files, params["cluster_name"], params["snapshot"], now, params["cluster_id"], params["rebuilt"])
     except Refused as exc:
         advice = (
             "Name a snapshot or a cluster ID (in the playbook restore: holdfast_restore_from)"

@@ -102,6 +102,11 @@ unit:
   returned: success
   type: str
   sample: holdfast-snapshot-production
+leader:
+  description: Whether this host's server is the leader, whose job stores the snapshots.
+  returned: with O(state=present), except in check mode
+  type: bool
+  sample: true
 done:
   description: The changes that were made.
   returned: success
@@ -159,13 +164,18 @@ def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any
             raise
         needs_token, serves = not token, False
     if needs_token and not module.check_mode:
-        return {"needs": "token"}
+        return {"needs": "token", "sealed": not serves}
     moved = installation.install(settings, base64.b64decode(given["program"]), "new" if needs_token else token)
     if (moved or params["snapshot_now"]) and serves:
         installation.changes.done.append("snapshot")
-    if not module.check_mode:
-        installation.run(snapshot=moved or params["snapshot_now"])
-    return {}
+    if module.check_mode:
+        return {}
+    if schedule.directory and os.stat(schedule.directory).st_dev == os.stat("/").st_dev:
+        module.warn(
+            f"{schedule.directory} is on the host's root file system, so its snapshots are lost with the host. Mount a shared one there"
+        )
+    installation.run(snapshot=moved or params["snapshot_now"])
+    return {"leader": serves and bool(settings.api("").request("GET", "sys/leader").get("is_self"))}
 
 
 def main() -> None:

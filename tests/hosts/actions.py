@@ -93,7 +93,12 @@ class Actions:
     def schedule(self, every: int, keep: int, environment: dict[str, str] | None = None) -> None:
         """Put a snapshot schedule into the inventory, with an S3 server as its target. `environment` overrides the right credentials."""
         self._bucket, self._every = self._bucket or Bucket(self._lab.place / "s3", f"{NETWORK}1"), every
-        schedule = {"to": self._bucket.target, "every": every, "keep": keep, "environment": self._bucket.environment | (environment or {})}
+        schedule = {
+            "to": self._bucket.target,
+            "every": f"{every}s",
+            "keep": keep,
+            "environment": self._bucket.environment | (environment or {}),
+        }
         self._lab.variables["holdfast_snapshot_schedule"] = schedule
 
     def snapshots(self, count: int, kept: int, failover: bool = False) -> None:
@@ -143,7 +148,7 @@ class Actions:
         away: int | None = None,
         kills: bool = False,
         prints: str = "",
-        empty: bool = False,
+        unused: bool = False,
     ) -> None:
         """Run one of the collection's playbooks, or a file in tests/hosts/playbooks if the name ends in `.yml`.
 
@@ -155,9 +160,9 @@ class Actions:
         - `away`: the maximum number of servers that may be sealed or unreachable at once
         - `kills`: kill the leader as soon as a server is unavailable; it need not serve afterwards
         - `prints`: a regular expression that the output must match
-        - `empty`: the playbook builds an empty cluster for a later restore, which the clients do not use
+        - `unused`: the clients do not use the cluster afterwards, because it is sealed or only waits for a restore
         """
-        last = empty or (playbook in ("clean", "decommission", "seal") and not fails)  # No server is in service after these.
+        last = unused or (playbook in ("clean", "decommission", "seal") and not fails)  # No server is in service after these.
         if last:
             self._detector.follow({})
         newborn = not self._lab.keys.exists()

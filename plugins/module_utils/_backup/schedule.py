@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 KEYS = ("to", "every", "keep", "environment", "metrics_dir")
 SHORTEST_INTERVAL_S = 10
+SHORTEST_WITHOUT_UNIT_S = 300  # A smaller number probably means hours or minutes. As seconds, it would soon delete all older snapshots.
 LONGEST_TICK_S = 300
 METRICS_DIR = "/var/lib/prometheus/node-exporter"  # The textfile directory of Debian's and Ubuntu's node exporter.
 EXAMPLE = "{to: ':s3:backups/production', every: 1h, keep: 48}"
@@ -44,8 +45,9 @@ class Schedule:
         for name in sorted(set(map(str, values)) - set(KEYS)):
             like = difflib.get_close_matches(name, KEYS, n=1)
             raise RaftError(f"it has the unknown key {name}; {f'did you mean {like[0]}?' if like else 'its keys are ' + ', '.join(KEYS)}")
-        every = int(seconds(values.get("every", cls.every)))
-        if every < SHORTEST_INTERVAL_S:
+        interval = str(values.get("every", cls.every)).strip()
+        every = int(seconds(interval))
+        if every < (SHORTEST_INTERVAL_S if interval[-1].isalpha() else SHORTEST_WITHOUT_UNIT_S):
             raise RaftError(f"every must be at least {SHORTEST_INTERVAL_S}s, and needs a unit, as in 1h")
         keep = str(values.get("keep", cls.keep))
         if not keep.isdecimal():

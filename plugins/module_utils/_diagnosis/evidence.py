@@ -125,7 +125,7 @@ class Controller:
     - `key_holders`: people unseal the servers, and the playbooks do not.
     - `has_keys`: unseal keys or recovery keys are stored here, so the cluster has existed.
     - `in_database`: the data is in PostgreSQL, and Raft only elects the leader.
-    - `has_schedule`: the inventory asks for scheduled snapshots.
+    - `has_schedule`: the inventory asks for scheduled snapshots, and `snapshot_target` is its place for them.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
     """
@@ -136,6 +136,7 @@ class Controller:
     has_keys: bool = False
     in_database: bool = False
     has_schedule: bool = False
+    snapshot_target: str = ""
     certificate_days: int = CERTIFICATE_DAYS
     missing_files: t.Sequence[str] = ()
     wrong_keys: t.Sequence[str] = ()

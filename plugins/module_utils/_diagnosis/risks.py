@@ -184,6 +184,11 @@ def snapshot_overdue(evidence: Evidence) -> t.Iterator[Fault]:
         if evidence.controller.has_schedule:
             cause = "the inventory has holdfast_snapshot_schedule, but no snapshot job has reported to this cluster"
             yield Fault("", cause, "Install the job", [playbook("snapshot_schedule")])
+    elif evidence.controller.snapshot_target not in ("", known.target):
+        cause = (
+            f"the snapshots go to {known.target}, but a restore would look in {evidence.controller.snapshot_target}, as the inventory says"
+        )
+        yield Fault("", cause, "Correct the inventory, or move the job to its target", [playbook("snapshot_schedule")])
     elif known.is_ahead(now):
         cause = f"the last snapshot in {known.target} is dated {_date(known.stored)}, so a clock is or was wrong, and its age is unknown"
         yield Fault("", cause, *_snapshot_remedy(evidence))

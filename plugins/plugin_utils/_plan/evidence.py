@@ -39,6 +39,7 @@ def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
         has_keys=os.path.isfile(plan.paths.keys.shares_file),
         in_database=plan.in_database,
         has_schedule=plan.schedule_state == "present",
+        snapshot_target=plan.schedule.to if plan.playbook == "status" and plan.schedule else "",
         certificate_days=days,
         missing_files=missing_files(earlier["api"]),
         wrong_keys=earlier.get("wrong_keys", ()),

@@ -411,7 +411,8 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption, check_schedule),
     "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
     "decommission": (check_managed_servers, check_decommission_confirmation, check_snapshot_directory, check_old_keys_directory),
-    **dict.fromkeys(("status", "snapshot", "policies", "unseal", "seal"), ()),
+    "status": (check_schedule,),
+    **dict.fromkeys(("snapshot", "policies", "unseal", "seal"), ()),
 }
 
 

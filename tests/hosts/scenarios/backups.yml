@@ -11,6 +11,7 @@ steps:
   - play: build
   - play: build
     changed: 0
+    prints: "^(?!.*WARNING: no snapshot)"
   - snapshots: 3
     kept: 2
     failover: true
@@ -60,7 +61,7 @@ steps:
   - hosts: {vault1: trixie, vault2: bookworm, vault3: bookworm}
   - play: build
     variables: {holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json}
-    empty: true
+    unused: true
   - play: restore
     variables:
       holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json
@@ -82,6 +83,18 @@ steps:
     prints: ^gone
   - members: [vault1, vault2, vault3]
   - play: snapshot_schedule
+    variables: {holdfast_snapshot_schedule: {to: /srv/snapshots}}
+    prints: is on the host's root file system
+  - play: status
+    fails: the snapshots go to /srv/snapshots
+  - play: seal
+  - play: snapshot_schedule
+    prints: "WARNING: no snapshot was stored"
+    unused: true
+  - play: unseal
+  - play: snapshot_schedule
+    variables: {holdfast_snapshot_schedule: false}
+  - play: status
     variables: {holdfast_snapshot_schedule: false}
   - play: clean
     variables: {holdfast_clean: production}

@@ -38,7 +38,7 @@ steps:
   - hosts: {vault1: trixie, vault2: bookworm, vault3: bookworm}
   - play: build
     variables: {holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json}
-    empty: true
+    unused: true
   - play: restore
     variables:
       holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json

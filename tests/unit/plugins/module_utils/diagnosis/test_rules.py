@@ -262,6 +262,11 @@ CASES = {
     "snapshots have stopped, and the inventory has no schedule": (scheduled(stored(7300), False), ["snapshot_overdue "], []),
     "the last snapshot was named by a clock that was ahead": (scheduled(stored(-86400)), ["snapshot_overdue "], ["snapshot_schedule"]),
     "the last leader's clock was slightly ahead": (scheduled(stored(-60)), [], []),
+    "the inventory names another target": (
+        {**scheduled(stored(60)), "controller": {"has_schedule": True, "snapshot_target": "/elsewhere"}},
+        ["snapshot_overdue "],
+        ["snapshot_schedule"],
+    ),
     "no snapshot job has run": (scheduled(Record()), ["snapshot_overdue "], ["snapshot_schedule"]),
     "no snapshot was ever stored": (scheduled(Record(every=3600, error="403")), ["snapshot_overdue "], ["snapshot_schedule"]),
     "one snapshot has failed": (scheduled(stored(4000, "403")), ["snapshot_failing "], ["snapshot_schedule"]),
