@@ -12,6 +12,7 @@ import keepers
 import pytest
 from keepers import Keeper
 from local_cluster import ROOT, LocalCluster, build_archive
+from single_server import until
 
 pytestmark = [pytest.mark.gate, pytest.mark.skipif(not keepers.there(), reason="needs GnuPG")]
 
@@ -70,8 +71,8 @@ def test_key_holders_unseal_the_first_server_and_then_the_joining_ones(
     cluster.play("build", *OTHERS)
     assert [cluster.get("sys/seal-status", name)["sealed"] for name in NAMES] == [False, True, True]
     unseal(cluster, people, shares, servers=2)
+    until(lambda: cluster.members() == dict.fromkeys(NAMES, True))  # A build that sees autopilot's promotions reports them as a change.
     assert cluster.play("build", *OTHERS).changed == 0
-    assert cluster.members() == dict.fromkeys(NAMES, True)
 
 
 def test_a_change_restarts_one_server_after_the_other(cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathlib.Path]) -> None:
