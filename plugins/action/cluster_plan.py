@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
     use_controller,
     with_api_defaults,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import preload
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import (
     HostsWithLocalDefaults,
     WithLocalDefaults,
@@ -37,6 +38,9 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
 
 PLANNING_STEPS = ("read", "plan", "verify")  # These steps return a new plan. The other steps use the existing one.
+
+# Every playbook begins with this plugin, which Ansible imports before it starts any worker. These modules run for each server.
+preload("raft_gate", "raft_info", "raft_join", "raft_unseal")
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

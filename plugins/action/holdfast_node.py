@@ -25,6 +25,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import certific
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import is_controller
+from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
@@ -56,6 +58,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         task_vars = task_vars or {}
+        if is_controller(self, task_vars):
+            fork_modules(self)
         try:
             return {**result, **self._run(task_vars)}
         except RaftError as exc:
@@ -98,8 +102,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         settled = seen.get("running") and not seen.get("planned") and not seen.get("restart")
         if seen.get("digest") == digest and settled and options["state"] == "present":
             return {**seen, "changed": False, "done": []}
-        done = self._call(arguments, task_vars)
-        if "archive_for" in done:
+        # If the inspection has shown that the archive is needed, the host is not asked again.
+        done = seen if seen.get("archive_for") and not dry else self._call(arguments, task_vars)
+        if done.get("archive_for") and not dry:
             given["path"] = self._upload(packages.built(done["archive_for"]).path)
             given["supervisor"] = self._upload(SUPERVISOR) if package.release else ""
             done = self._call(arguments, task_vars)

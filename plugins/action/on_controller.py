@@ -10,6 +10,7 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.modules.on_controller import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, use_controller
+from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 
 MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
 
@@ -35,4 +36,5 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             templar=self._templar,
             shared_loader_obj=self._shared_loader_obj,
         )
+        fork_modules(copy)
         return {**result, **copy.run(task_vars=variables)}

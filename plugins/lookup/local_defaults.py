@@ -42,8 +42,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import lo
 class LookupModule(LookupBase):  # type: ignore[misc]
     """A lookup that returns the local defaults of the task's host."""
 
+    # The last task's variables and their result. One task uses this lookup a dozen times.
+    _last: t.ClassVar[tuple[object, dict[str, t.Any]]] = (None, {})
+
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[dict[str, t.Any]]:
         if not variables or local.VARIABLE not in variables:
             return [{}]
-        given = Templated(local.without_role_defaults(variables), self._templar.template)
-        return [local.local_defaults(given["inventory_hostname"], given)]
+        if LookupModule._last[0] is not variables:
+            given = Templated(local.without_role_defaults(variables), self._templar.template)
+            LookupModule._last = variables, local.local_defaults(given["inventory_hostname"], given)
+        return [dict(LookupModule._last[1])]

@@ -448,6 +448,11 @@ certificate:
   returned: success
   type: str
   sample: "-----BEGIN CERTIFICATE-----…"
+archive_for:
+  description: The platform that the server would be installed for. With O(seen), a later task then sends the archive at once.
+  returned: when an installation is predicted
+  type: str
+  sample: cp311-x86_64-glibc2.36
 log_command:
   description: The command that shows the node's log on its host.
   returned: success

@@ -13,6 +13,7 @@ from ansible.errors import AnsibleUndefinedVariable
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
 
 Values = t.Dict[str, t.Any]
@@ -68,7 +69,15 @@ def with_api_defaults(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[
 def use_controller(action: ActionBase, values: Values) -> Values:
     """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
     action._connection = action._shared_loader_obj.connection_loader.get("ansible.builtin.local", action._play_context, None)
+    fork_modules(action)
     return {**values, "ansible_python_interpreter": sys.executable}
+
+
+def is_controller(action: ActionBase, values: Values) -> bool:
+    """Return whether the task's host is the controller itself, with the same Python and the same user."""
+    if action._connection.transport.rpartition(".")[2] != "local" or action._connection.become or action._task.delegate_to:
+        return False
+    return bool(Templated(values, action._templar.template).get("ansible_python_interpreter") == sys.executable)
 
 
 def run_module(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:

@@ -43,6 +43,7 @@ from holdfast.storage.types import Backend
 from holdfast.telemetry import set_level
 
 _STEP_DOWN_TIMEOUT_S = 3.0  # The time to transfer leadership before the process exits.
+_STEP_DOWN_POLL_S = 0.02
 _SHUTDOWN_GRACE_S = 10.0  # The time for running requests to finish.
 
 
@@ -187,9 +188,18 @@ class Node:
     async def _step_down(self, storage: Backend) -> None:
         ha, raft = storage.high_availability, storage.membership
         alone = raft is not None and sum(server.voter for server in raft.servers()) <= 1
-        if ha is not None and ha.is_leader() and not alone:
+        if ha is None or not ha.is_leader() or alone:
+            return
+        handover = asyncio.create_task(ha.step_down())
+        try:
             async with asyncio.timeout(_STEP_DOWN_TIMEOUT_S):
-                await ha.step_down()
+                # If the whole cluster is stopping, no server is left to take over.
+                while not (await asyncio.wait([handover], timeout=_STEP_DOWN_POLL_S))[0] and ha.can_elect():
+                    pass
+        finally:
+            handover.cancel()
+        if handover.done():
+            handover.result()
 
     async def _attempt(self, trouble: str, work: Awaitable[None]) -> None:
         """Run one shutdown step. An error is logged, and the shutdown continues."""

@@ -13,8 +13,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Timed
 
 T = t.TypeVar("T")
 
-FIRST_PAUSE = 0.1
+FIRST_PAUSE = 0.02
 LONGEST_PAUSE = 1.0
+PAUSE_SHARE = 0.05  # A pause is this share of the time already waited, so polling adds little to any wait.
 
 
 class Waiter:
@@ -48,7 +49,7 @@ class Waiter:
         Exceptions in `tolerate` cause a retry, except Untrusted, which retrying cannot fix. At the deadline, raises TimedOut. Its message
         contains `what`, and either the last value (formatted by `describe`) or the last tolerated exception.
         """
-        pause = FIRST_PAUSE
+        began = self._clock()
         while True:
             try:
                 value = read()
@@ -62,5 +63,5 @@ class Waiter:
             if self.left() <= 0:
                 reason = f" (last state: {last})" if last else ""
                 raise TimedOut(f"timed out after {self.timeout:g} s waiting for {what}{reason}")
-            self._sleep(min(pause, self.left()))
-            pause = min(pause * 1.6, LONGEST_PAUSE)
+            pause = FIRST_PAUSE + (self._clock() - began) * PAUSE_SHARE
+            self._sleep(min(pause, LONGEST_PAUSE, self.left()))

@@ -105,7 +105,9 @@ class Node:
         if owed and not self.changes.dry:
             restore_backup(self.paths.kept)
             os.unlink(self.paths.owed)
-        self._install(start)
+        if not self._is_installed(start.home):
+            self._install(start.home)
+            found.update({"archive_for": self._server.target} if self.changes.dry else {})
         self._prepare_host()
         self._configure_logrotate()
         hashes = (self._service.running() or "").split("-"), start.digest.split("-")
@@ -246,14 +248,15 @@ class Node:
             texts[paths.unit_file] = unit(digest)
         return start, texts
 
-    def _install(self, start: Start) -> None:
-        name, installed = os.path.basename(start.home), facts.Installed.below(self.prefix)
-        if name in installed.complete and installed.current == name and self._works(start.home):
-            return
+    def _is_installed(self, home: str) -> bool:
+        name, installed = os.path.basename(home), facts.Installed.below(self.prefix)
+        return name in installed.complete and installed.current == name and self._works(home)
+
+    def _install(self, home: str) -> None:
         archive = self.options["_given"]["path"]
         if not archive and not self.changes.dry:
             raise ArchiveNeeded(self._server.target)
-        self.changes.do(f"version {name}", lambda: self._run_installer(archive, start.home))
+        self.changes.do(f"version {os.path.basename(home)}", lambda: self._run_installer(archive, home))
 
     def _works(self, home: str) -> bool:
         """Return whether the server can run from `home`. Its Python interpreter may be gone, or inaccessible to the server."""

@@ -34,6 +34,7 @@ import tarfile
 import tempfile
 import zipfile
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCE = HERE.parents[2] / "node"
@@ -112,21 +113,25 @@ def entries(lock: str) -> list[str]:
 
 
 def collect(lock: str, targets: list[str], source: pathlib.Path, wheels: pathlib.Path) -> None:
-    """Download the locked wheels for every target, then add the two wheels that the index does not have."""
-    with tempfile.TemporaryDirectory() as work:
+    """Download the locked wheels for every target, and meanwhile build the two wheels that the index does not have."""
+    for wheel in bundled_wheels(lock, source):
+        shutil.copy(wheel, wheels)
+    with tempfile.TemporaryDirectory() as work, ThreadPoolExecutor() as pool:
         binary, sdist = pathlib.Path(work, "binary.txt"), pathlib.Path(work, "sdist.txt")
         binary.write_text("".join(entry for entry in entries(lock) if not entry.startswith("pysyncobj")))
         sdist.write_text("".join(entry for entry in entries(lock) if entry.startswith("pysyncobj")))
+        sources = {
+            "holdfast": ["--no-deps", str(source)],
+            # Build in an isolated environment, because the controller's may lack the build tools.
+            "pysyncobj": ["--use-pep517", "--no-deps", "--require-hashes", "-r", str(sdist)],
+        }
+        missing = [options for name, options in sources.items() if not list(wheels.glob(f"{name}-*.whl"))]
+        builds = [pool.submit(pip, "wheel", *options, "-w", str(wheels)) for options in missing]
         for number, target in enumerate(targets, 1):
             LOG.info("Downloading the wheels for %s (%d of %d)", target, number, len(targets))
             pip("download", "--no-deps", "--require-hashes", "-r", str(binary), "-d", str(wheels), *platform(target))
-        for wheel in bundled_wheels(lock, source):
-            shutil.copy(wheel, wheels)
-        if not list(wheels.glob("holdfast-*.whl")):
-            pip("wheel", "--no-deps", str(source), "-w", str(wheels))
-        if not list(wheels.glob("pysyncobj-*.whl")):
-            # Build in an isolated environment, because the controller's may lack the build tools.
-            pip("wheel", "--use-pep517", "--no-deps", "--require-hashes", "-r", str(sdist), "-w", str(wheels))
+        for running in builds:
+            running.result()
 
 
 def platform(target: str) -> list[str]:

@@ -11,6 +11,7 @@ running from. It prints one JSON object.
 from __future__ import annotations
 
 import argparse
+import compileall
 import fcntl
 import json
 import os
@@ -25,6 +26,7 @@ import venv
 
 MARK = ".complete"
 LEAST = (3, 11)
+MOST_COMPILERS = 4
 
 
 class Failed(Exception):
@@ -102,12 +104,14 @@ def populate(target: pathlib.Path, source: pathlib.Path) -> None:
     if pip is None:
         raise Failed(f"{source} holds no wheel of pip: this is no archive of the node")
     command = [str(target / "bin" / "python"), "-I", f"{pip}/pip", "--isolated", "--disable-pip-version-check", "install"]
-    command += ["--quiet", "--no-index", "--no-cache-dir", "--no-deps", "--only-binary=:all:", "--require-hashes"]
+    command += ["--quiet", "--no-index", "--no-cache-dir", "--no-deps", "--no-compile", "--only-binary=:all:", "--require-hashes"]
     command += ["--find-links", str(source / "wheels"), "-r", str(source / "requirements.lock")]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:
         reason = done.stderr.strip().splitlines()
         raise Failed(f"pip could not install the wheels: {reason[-1] if reason else done.returncode}")
+    # The server's account cannot write bytecode. pip would compile on one core only.
+    compileall.compile_dir(target / "lib", quiet=2, workers=min(os.cpu_count() or 1, MOST_COMPILERS))
     (target / "libexec").mkdir()
     shutil.copy(source / "supervise.py", target / "libexec" / "supervise.py")
 

@@ -43,6 +43,7 @@ PATIENCE = 300.0  # replaying a large Raft log takes time; same as the unit's Ti
 STOP_PATIENCE = 40.0
 LONGEST_PAUSE = 30.0
 STEADY = 60.0
+SHORT_PAUSE = 0.01  # between checks while somebody waits for a start or a stop
 QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
 PR_SET_PDEATHSIG = 1
 
@@ -140,7 +141,7 @@ def start(options: argparse.Namespace) -> dict[str, t.Any]:
             raise Failed(state.get("reason") or f"it ended at once: {last_lines(options.log, size)}")
         if state.get("ready"):
             return {"changed": True, "pid": state["pid"]}
-        time.sleep(0.05)
+        time.sleep(SHORT_PAUSE)
     raise Failed(f"it is not ready after {PATIENCE:g} s: {last_lines(options.log, size)}")
 
 
@@ -157,7 +158,7 @@ def stop(options: argparse.Namespace) -> dict[str, t.Any]:
             for process in (pid, child):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(process, signal.SIGKILL)
-        time.sleep(0.05)
+        time.sleep(SHORT_PAUSE)
     return {"changed": True}
 
 
@@ -234,7 +235,7 @@ def supervise(options: argparse.Namespace, place: Place) -> None:
         note(place.state, {**state, "ready": False})
         while child.poll() is None and not asked and not ready:
             ready = notify.ready(child.pid)
-            time.sleep(0.05)
+            time.sleep(SHORT_PAUSE)
         if ready and not was_ready:
             note(place.last, options.arguments)
         was_ready = was_ready or ready
@@ -317,7 +318,7 @@ def wait(child: subprocess.Popen[bytes], asked: list[int], notify: Notify) -> in
         if told and time.monotonic() - told > STOP_PATIENCE - 10:
             child.kill()
         notify.ready(child.pid)
-        time.sleep(0.05)
+        time.sleep(SHORT_PAUSE if told else 0.05)
 
 
 def listening(address: str) -> bool:

@@ -258,7 +258,7 @@ def test_bundled_wheels_are_used_while_they_match(
     if pysyncobj:
         (bundled / f"pysyncobj-{pysyncobj}-py3-none-any.whl").touch()
     builder.collect("a==1\npysyncobj==1\n", ["cp311-x86_64-glibc2.36"], SOURCE, tmp_path)
-    assert calls == ["download --no-deps", *builds]
+    assert sorted(calls) == ["download --no-deps", *builds]
     assert len(list(tmp_path.glob("*.whl"))) == 2 - len(builds)
 
 

@@ -1,0 +1,135 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Runs a module on the controller in a fork of the task's worker, instead of in a new Python process.
+
+Ansible normally packs a module with its libraries, starts Python and compiles them all, which takes half a second for every task. A fork
+has the libraries loaded already. It still isolates the module's environment, working directory, umask and output. See decision 35.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import json
+import os
+import signal
+import sys
+import traceback
+import typing as t
+
+from ansible import constants
+from ansible.module_utils import basic
+from ansible.module_utils.common import json as ansible_json
+from ansible.plugins.action import ActionBase
+from ansible.release import __version__
+from ansible.utils import unsafe_proxy
+from ansible.vars.clean import remove_internal_keys
+
+Values = t.Dict[str, t.Any]
+
+CORE = tuple(int(number) for number in __version__.split(".")[:2])
+# This file uses private parts of ansible-core. With a version that has not been tested, modules run in the usual way.
+NEWEST_TESTED_CORE = (2, 22)
+TYPED_RESULTS = CORE >= (2, 19)
+PROFILE = "legacy"
+PACKAGES = {
+    "ansible.builtin": "ansible.modules",
+    "ansible.legacy": "ansible.modules",
+    "holdfast.raft": "ansible_collections.holdfast.raft.plugins.modules",
+}
+
+
+def fork_modules(action: ActionBase) -> None:
+    """Make `action` run its modules in forks, if that is possible. They must be meant for the controller's Python and user.
+
+    Only Linux is known to allow network calls in a fork. ANSIBLE_KEEP_REMOTE_FILES asks for the packed module, so it turns this off.
+    """
+    usable = sys.platform == "linux" and CORE <= NEWEST_TESTED_CORE
+    if usable and not (constants.DEFAULT_KEEP_REMOTE_FILES or action._task.async_val):
+        action._execute_module = functools.partial(_execute_module, action)
+
+
+def preload(*names: str) -> None:
+    """Import modules of this collection. Called in Ansible's main process, this saves every later task from compiling them."""
+    for name in names:
+        importlib.import_module(f"{PACKAGES['holdfast.raft']}.{name}")
+
+
+def _execute_module(
+    action: ActionBase,
+    module_name: str | None = None,
+    module_args: Values | None = None,
+    task_vars: Values | None = None,
+    ignore_unknown_opts: bool = False,
+    **_transfer_options: t.Any,
+) -> Values:
+    """Run a module in a fork and return its result. This replaces `ActionBase._execute_module`."""
+    name = module_name or action._task.resolved_action or action._task.action
+    arguments = dict(action._task.args if module_args is None else module_args)
+    action._update_module_args(name, arguments, task_vars or {}, ignore_unknown_opts=ignore_unknown_opts)
+    environment: Values = {}
+    action._compute_environment_string(environment)
+    request = _encode({"ANSIBLE_MODULE_ARGS": arguments})
+    # Files in memory: the output may contain secrets, and a pipe would stay open in any daemon that the module starts.
+    with open(os.memfd_create("stdout"), "w+b") as output, open(os.memfd_create("stderr"), "w+b") as errors:
+        pid = os.fork()
+        if not pid:
+            _run_and_exit(name, request, environment, action._loader.get_basedir(), (output.fileno(), errors.fileno()))
+        status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        return _decode(action, {"rc": status, "stdout": _text(output), "stderr": _text(errors)})
+
+
+def _run_and_exit(name: str, request: bytes, environment: Values, directory: str, streams: tuple[int, int]) -> t.NoReturn:
+    """Give the fork the surroundings of a module's own process, and run the module. This never returns to the worker's code."""
+    status = 1
+    try:
+        for number in (signal.SIGTERM, signal.SIGALRM):
+            signal.signal(number, signal.SIG_DFL)
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        for standard, descriptor in enumerate((os.open(os.devnull, os.O_RDONLY), *streams)):
+            os.dup2(descriptor, standard)
+        with open(1, "w", encoding="utf-8") as sys.stdout, open(2, "w", encoding="utf-8") as sys.stderr:
+            try:
+                os.environ.update({variable: str(value) for variable, value in environment.items()})
+                os.chdir(directory)
+                _run(name, request)
+            except SystemExit as exc:
+                status = 1 if exc.code else 0
+            except BaseException:  # Ansible reports this text as the module's failure.
+                traceback.print_exc()
+    finally:
+        os._exit(status)  # pylint: disable=ansible-bad-function
+
+
+def _run(name: str, request: bytes) -> None:
+    collection, _dot, short = name.rpartition(".")
+    module = importlib.import_module(f"{PACKAGES[collection]}.{short}")
+    basic._ANSIBLE_ARGS = request
+    if TYPED_RESULTS:
+        basic._ANSIBLE_PROFILE = PROFILE
+        # On the controller, warnings would go to the worker's queue instead of into the result.
+        sys.modules["ansible.module_utils._internal"].is_controller = False  # type: ignore[attr-defined]
+    module.main()
+
+
+def _encode(request: Values) -> bytes:
+    if TYPED_RESULTS:
+        return json.dumps(request, cls=ansible_json.get_module_encoder(PROFILE, ansible_json.Direction.CONTROLLER_TO_MODULE)).encode()
+    return json.dumps(request, cls=ansible_json.AnsibleJSONEncoder, vault_to_text=True).encode()
+
+
+def _decode(action: ActionBase, process: Values) -> Values:
+    """Return the result in a module's output. As with any module, its text is never treated as a template."""
+    result = action._parse_returned_data(process, PROFILE) if TYPED_RESULTS else action._parse_returned_data(process)
+    if not isinstance(result, dict):  # ansible-core 2.21 and later
+        result.remove_internal_keys()
+        return t.cast(Values, result.as_result_dict(for_round_trip=True))
+    remove_internal_keys(result)
+    return t.cast(Values, result if TYPED_RESULTS else unsafe_proxy.wrap_var(result))
+
+
+def _text(stream: t.BinaryIO) -> str:
+    stream.seek(0)
+    return stream.read().decode("utf-8", "replace")
