@@ -1,0 +1,188 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A comparison of the playbooks' run times in this checkout and in a base commit.
+
+Each side builds a cluster, builds it again, adds two servers, restarts all servers and removes them. The sides take
+turns at each step, with their own playbooks and ansible.cfg, and with the same Ansible and inventory. The first build
+includes building the server's archive, so pip needs its index; pip's own cache stays in use.
+
+Over SSH, every host has its own connection to one sshd on loopback. A proxy adds 50 ms per round trip to SSH and to the
+servers' API, also when a joining server calls it. Raft traffic is not delayed.
+
+The raw results are saved in .state/bench/. The exit status is 1 if a step fails, but not if a target is missed.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import dataclasses
+import itertools
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+
+from bench import playbooks_ssh
+from bench.delay import delayed
+from bench.playbooks_cluster import ANSIBLE_PLAYBOOK, SSHD, Cluster, StepError, port
+from bench.playbooks_processes import INTERRUPTS, killing_descendants
+from bench.playbooks_report import SIDES, STEPS, Result, comparison, growth, profile
+
+ROOT = Path(__file__).resolve().parents[1]
+PLACE = ROOT / ".state" / "bench"
+BASE = "1c3d46d"  # Release 0.2.0, to which the targets refer.
+ROUND_TRIP_S = 0.05
+TRANSPORTS = ("local", "ssh")
+ADDED_SERVERS = 2
+
+
+def base_checkout(base: str) -> Path:
+    """Return the directory of `base`, which is a checkout or a commit. Unpack a commit in .state/bench/ once."""
+    if Path(base, "playbooks", "build.yml").is_file():
+        return Path(base).resolve()
+    git = ["git", "-C", str(ROOT)]
+    found = subprocess.run([*git, "rev-parse", "--short=12", "--verify", f"{base}^{{commit}}"], capture_output=True)
+    if found.returncode:
+        raise SystemExit(f"--base {base} is neither a checkout nor a commit of this repository; give one of them")
+    commit = found.stdout.decode().strip()
+    tree = PLACE / f"source-{commit}"
+    if not tree.exists():
+        with tempfile.TemporaryDirectory(dir=PLACE) as name:
+            subprocess.run([*git, "archive", "--prefix=tree/", "-o", f"{name}/tree.tar", commit], check=True)
+            subprocess.run(["tar", "-xf", "tree.tar"], cwd=name, check=True)
+            Path(name, "tree").rename(tree)
+    return tree
+
+
+def loopback(side: str) -> str:
+    """Return a loopback address that is unique to this process and `side`, so that benchmarks can run side by side."""
+    high, middle, low = os.getpid().to_bytes(3, "big")  # A process ID has at most 22 bits.
+    return f"127.{100 + 64 * SIDES.index(side) + high}.{middle}.{low}"
+
+
+@contextlib.contextmanager
+def clusters(checkouts: dict[str, Path], transport: str, servers: int) -> Iterator[dict[str, Cluster]]:
+    """Yield an unbuilt cluster of up to `servers` servers for each side. Then remove all their processes and files."""
+    with contextlib.ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-"))).resolve()
+        stack.enter_context(killing_descendants())
+        sshd = (loopback("checkout"), port(0, SSHD))
+        login = playbooks_ssh.start(folder / "ssh", sshd) if transport == "ssh" else None
+        found = {side: Cluster(path, folder / side, loopback(side), login) for side, path in checkouts.items()}
+        for cluster in found.values():
+            cluster.prepare(servers)
+            if login:
+                stack.enter_context(delayed(cluster.routes(servers, sshd), ROUND_TRIP_S))
+        yield found
+
+
+def measure(
+    checkouts: dict[str, Path], transport: str, size: int, number: int, steps: Sequence[str], logs: Path
+) -> Iterator[Result]:
+    """Yield the results of round `number` on new clusters. The first build always runs, since the others need it."""
+    # The checkout starts the first round, so that cold caches never count in its favour.
+    order = sorted(checkouts, reverse=number % 2 == 1)
+    servers = size
+    with clusters(checkouts, transport, size + ADDED_SERVERS) as found:
+        for step in (step for step in STEPS if step == "build" or step in steps):
+            servers += ADDED_SERVERS if step == "grow" else 0
+            for side in order:
+                log = logs / f"{transport}-{size}-{number}-{step}-{side}.log"
+                try:
+                    figures = found[side].run(step, servers, log)
+                except StepError as error:
+                    raise StepError(f"{STEPS[step].title}, {side}: {error}\nThe output is in {log}") from None
+                yield Result(side, transport, size, number, step, servers, **figures)
+
+
+def run(options: argparse.Namespace, results: list[Result], file: Path) -> bool:
+    """Measure, and print and save each result at once. Return whether all steps succeeded."""
+    checkouts = {side: ROOT if side == "checkout" else base_checkout(options.base) for side in options.sides}
+    logs, succeeded, skipped = file.with_suffix(""), True, set()
+    logs.mkdir()
+    for number, transport, size in itertools.product(range(1, options.rounds + 1), options.transports, options.sizes):
+        if transport in skipped:
+            continue
+        label = f"round {number} of {options.rounds}, {transport}, from {size} servers"
+        try:
+            with contextlib.closing(measure(checkouts, transport, size, number, options.steps, logs)) as measured:
+                for result in measured:
+                    results.append(result)
+                    saved = {"base": options.base, "results": [dataclasses.asdict(each) for each in results]}
+                    file.write_text(json.dumps(saved, indent=1))
+                    figures = f"{result.seconds:.1f} s, {result.lines} lines, {len(result.tasks)} tasks"
+                    print(f"{label}, {STEPS[result.step].title}, {result.side}: {figures}", flush=True)
+                    if options.profile:
+                        print("\n".join(["", *profile(result), ""]), flush=True)
+        except playbooks_ssh.UnavailableError as error:
+            skipped.add(transport)
+            print(f"The measurements over SSH are skipped. {error}", flush=True)
+        except StepError as error:
+            succeeded = False
+            print(f"FAILED: {label}, {error}", flush=True)
+    if options.profile:
+        print(f"The playbooks' output is in {logs}")
+    elif succeeded:
+        shutil.rmtree(logs)
+    return succeeded
+
+
+def _positive(text: str) -> int:
+    if not text.isdecimal() or int(text) < 1:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a positive number")
+    return int(text)
+
+
+def _sizes(text: str) -> list[int]:
+    return sorted({_positive(part) for part in text.split(",")})
+
+
+def _some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
+    def parse(text: str) -> list[str]:
+        if unknown := [part for part in text.split(",") if part not in known]:
+            raise argparse.ArgumentTypeError(f"{unknown[0]!r} is not one of {','.join(known)}")
+        return [name for name in known if name in text.split(",")]
+
+    return parse
+
+
+def main() -> int:
+    """Run the benchmark and print the tables. Return 130 if it is interrupted."""
+    parser = argparse.ArgumentParser(
+        "python -m bench.playbooks", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--base", default=BASE, help="a commit, or the directory of a checkout (default: %(default)s)")
+    parser.add_argument("--sizes", type=_sizes, default="3,9", help="servers at the first build (default: %(default)s)")
+    for name, known in (("transports", TRANSPORTS), ("steps", tuple(STEPS)), ("sides", SIDES)):
+        parser.add_argument(f"--{name}", type=_some_of(known), default=",".join(known), help="some of %(default)s")
+    parser.add_argument("--rounds", type=_positive, default=1, help="repetitions (default: %(default)s)")
+    parser.add_argument("--profile", action="store_true", help="print the seconds per task, and keep the logs")
+    options = parser.parse_args()
+    if not ANSIBLE_PLAYBOOK.exists():
+        raise SystemExit(f"{ANSIBLE_PLAYBOOK} is missing: run `make venv`, and use .venv/bin/python")
+    for number in INTERRUPTS:
+        if number == signal.SIGINT or signal.getsignal(number) != signal.SIG_IGN:  # nohup ignores SIGHUP.
+            signal.signal(number, signal.default_int_handler)
+    PLACE.mkdir(parents=True, exist_ok=True)
+    file = PLACE / f"playbooks-{time.strftime('%Y%m%dT%H%M%S')}-{os.getpid()}.json"
+    results: list[Result] = []
+    try:
+        code = 0 if run(options, results, file) else 1
+    except KeyboardInterrupt:
+        print("\nInterrupted. These are the results so far.")
+        code = 130
+    for table in filter(None, (comparison(results), growth(results))):
+        print("\n".join(["", *table]))
+    if results:
+        print(f"\nThe raw results are in {file}")
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
