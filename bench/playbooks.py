@@ -25,7 +25,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from pathlib import Path
 
 from bench import playbooks_ssh
@@ -84,7 +84,7 @@ def clusters(checkouts: dict[str, Path], transport: str, servers: int) -> Iterat
 
 def measure(
     checkouts: dict[str, Path], transport: str, size: int, number: int, steps: Sequence[str], logs: Path
-) -> Iterator[Result]:
+) -> Generator[Result, None, None]:
     """Yield the results of round `number` on new clusters. The first build always runs, since the others need it."""
     # The checkout starts the first round, so that cold caches never count in its favour.
     order = sorted(checkouts, reverse=number % 2 == 1)

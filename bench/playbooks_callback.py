@@ -12,7 +12,7 @@ from typing import Any
 from ansible.plugins.callback import CallbackBase
 
 
-class CallbackModule(CallbackBase):
+class CallbackModule(CallbackBase):  # type: ignore[misc]
     """A callback that prints nothing. A task lasts until the next task or play starts."""
 
     CALLBACK_VERSION = 2.0
