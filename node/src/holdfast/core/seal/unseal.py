@@ -211,4 +211,5 @@ async def leader_known(ha: HighAvailability, changed: asyncio.Event, unsealed: C
             return
         changed.clear()
         with contextlib.suppress(TimeoutError):  # No event fires when another server becomes leader, so poll.
-            await asyncio.wait_for(changed.wait(), POLL_INTERVAL_S)
+            async with asyncio.timeout(POLL_INTERVAL_S):
+                await changed.wait()
