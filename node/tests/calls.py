@@ -32,6 +32,7 @@ RECORDED = Path(__file__).with_name("calls.json")
 _CLIENTS = 64  # concurrent clients
 _ROUNDS = 10
 _VALUE = "x" * 1024
+_AUDITED = "kv2 read with audit"
 _GROWTH = 1.05  # allowed ratio to the recorded count
 
 
@@ -102,10 +103,14 @@ async def _count(node: Node, patch: pytest.MonkeyPatch) -> dict[str, int]:
         "kv1 read": ("GET", "kv1/", None),
         "kv2 write": ("POST", "secret/data/", {"data": {"v": _VALUE}}),
         "kv2 read": ("GET", "secret/data/", None),
+        _AUDITED: ("GET", "secret/data/", None),
     }
     patch.setattr(driver, "TICK", 60.0)  # keep periodic work out of the count
     found = {}
     for name, (method, path, body) in kinds.items():
+        if name == _AUDITED:
+            device = {"type": "file", "options": {"file_path": "discard"}}
+            await clients.ask([_request("POST", "sys/audit/file", token, device)])
         requests = [_request(method, f"{path}{number}", token, body) for number in range(_CLIENTS)]
         calls = 0
 
@@ -132,6 +137,7 @@ async def _measure(folder: Path, patch: pytest.MonkeyPatch) -> dict[str, int]:
     settings = {
         "storage": {"raft": {"path": str(folder / "data"), "node_id": "n1"}},
         "listener": {"tcp": listener},
+        "unsafe_allow_api_audit_creation": True,
         "api_addr": f"http://127.0.0.1:{api}",
         "cluster_addr": f"https://127.0.0.1:{cluster}",
     }

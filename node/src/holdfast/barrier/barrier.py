@@ -6,7 +6,15 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 
 from holdfast.barrier.key_upgrades import follow
-from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, UnknownTerm, decrypt_secret, encrypt_value
+from holdfast.barrier.keyring import (
+    KEYRING_KEY,
+    BarrierError,
+    Keyring,
+    UnknownTerm,
+    decrypt_secret,
+    decrypt_value,
+    encrypt_value,
+)
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.storage import bulk
 from holdfast.storage.types import ABSENT, Item, Storage, StorageError, Version, as_item
@@ -107,7 +115,7 @@ class Barrier:
         """Return the plaintext of a value stored at `key`. Raises BarrierError."""
         if self._keyring is None:
             raise BarrierSealed
-        return self._keyring.decrypt(key, value)
+        return decrypt_value(self._keyring.ciphers, key, value)
 
     async def secret(self, key: str) -> Key | None:
         """Return the plaintext at `key` as a wipeable `Key`, or None if it is absent. Raises like `get`."""

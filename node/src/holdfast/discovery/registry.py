@@ -10,7 +10,6 @@ import asyncio
 import importlib
 import re
 from collections.abc import Callable, Mapping
-from importlib.metadata import entry_points
 from typing import cast
 
 from holdfast.discovery.expression import parse, quoted
@@ -56,6 +55,8 @@ def provider(name: str) -> Provider:
     load = PROVIDERS.get(name)
     if load is not None:
         return load()
+    from importlib.metadata import entry_points  # Most servers never need this large module.
+
     for entry in entry_points(group=GROUP, name=name):
         try:
             return cast(Provider, entry.load())

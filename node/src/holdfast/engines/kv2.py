@@ -297,10 +297,10 @@ class Kv2(BackendType):
                 if version is None or version.destroyed or (deleted and version.deleted):
                     continue
                 if deleted or version.deletion_time:
-                    # A version that was already deleted automatically keeps its deletion time.
-                    if not (deleted and version.gone()):
-                        version.deletion_time = now if deleted else later
-                    version.deleted = deleted
+                    if not deleted:
+                        version.set_deletion(later, deleted=False)
+                    else:  # A version that was already deleted automatically keeps its deletion time.
+                        version.set_deletion(version.deletion_time if version.gone() else now, deleted=True)
                     touched = True
             if not touched:
                 return None
@@ -317,7 +317,7 @@ class Kv2(BackendType):
             if metadata is None or not known:
                 return None
             for number in known:
-                metadata.versions[number].destroyed = True
+                metadata.versions[number].destroy()
             gone = [f"versions/{path}/{number}" for number in known]
             return Outcome({"metadata/" + path: metadata.to_bytes()}, gone)
 

@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeVar
 
+import msgspec
+
 from holdfast.engines import stored
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
@@ -27,6 +29,7 @@ _METADATA = _CONFIG | {
 }
 
 DEFAULT_MAX_VERSIONS = 10
+_CREATED_TIME, _DELETION_TIME, _FLAGS = range(3)  # Positions in a version's record.
 _DESTROYED, _DELETED = 1, 2  # Bit flags in a version's record.
 _MAX_CUSTOM_KEYS, _MAX_CUSTOM_KEY, _MAX_CUSTOM_VALUE = 64, 128, 512
 
@@ -84,40 +87,52 @@ class Config:
         return _from_stored(cls, _CONFIG, stored.decode(value))
 
 
-@dataclass(slots=True)
-class Version:
+class Version(list[Any]):
     """The record of one version of a secret. Times are RFC 3339 strings.
 
-    - `deletion_time`: when the version was or will be deleted, or "".
-    - `deleted`: whether a request deleted it. This applies regardless of the time, because a later leader's clock may
-      be behind that of the leader that handled the request.
+    It stays in its stored form, a list, so that a write need not convert the records of all other versions. Unknown
+    items that a later version has appended are preserved.
     """
 
-    created_time: str
-    deletion_time: str = ""
-    destroyed: bool = False
-    deleted: bool = False
-    more: tuple[Any, ...] = ()  # Unknown fields written by a later version. They are preserved.
+    __slots__ = ()
+
+    @property
+    def deletion_time(self) -> str:
+        """Return when the version was or will be deleted, or an empty string."""
+        return str(self[_DELETION_TIME])
+
+    @property
+    def destroyed(self) -> bool:
+        """Return whether the version's data has been removed permanently."""
+        return bool(self[_FLAGS] & _DESTROYED)
+
+    @property
+    def deleted(self) -> bool:
+        """Return whether a request deleted the version.
+
+        This applies regardless of the time, because a later leader's clock may be behind that of the leader that
+        handled the request.
+        """
+        return bool(self[_FLAGS] & _DELETED)
+
+    def destroy(self) -> None:
+        """Record that the version's data has been removed permanently."""
+        self[_FLAGS] |= _DESTROYED
+
+    def set_deletion(self, time: str, *, deleted: bool) -> None:
+        """Set the deletion time, and whether a request deleted the version."""
+        self[_DELETION_TIME] = time
+        self[_FLAGS] = self[_FLAGS] | _DELETED if deleted else self[_FLAGS] & ~_DELETED
 
     def gone(self) -> bool:
         """Return whether this version of a secret is currently deleted or destroyed."""
-        if self.destroyed or self.deleted:
+        if self[_FLAGS] & (_DESTROYED | _DELETED):
             return True
-        return bool(self.deletion_time) and datetime.fromisoformat(self.deletion_time) <= datetime.now(UTC)
-
-    def record(self) -> tuple[Any, ...]:
-        """Return the times and deletion flags of this version of a secret, as the tuple that is stored in its metadata."""
-        marks = self.destroyed * _DESTROYED | self.deleted * _DELETED
-        return self.created_time, self.deletion_time, marks, *self.more
-
-    @classmethod
-    def from_record(cls, created_time: str, deletion_time: str, marks: int, *more: Any) -> Version:
-        """Build a version of a secret from the stored tuple that `record` returned."""
-        return cls(created_time, deletion_time, bool(marks & _DESTROYED), bool(marks & _DELETED), more)
+        return bool(self[_DELETION_TIME]) and datetime.fromisoformat(self[_DELETION_TIME]) <= datetime.now(UTC)
 
     def as_dict(self) -> dict[str, Any]:
         """Return the version's fields as the API shows them."""
-        return {"created_time": self.created_time, "deletion_time": self.deletion_time, "destroyed": self.destroyed}
+        return {"created_time": self[_CREATED_TIME], "deletion_time": self[_DELETION_TIME], "destroyed": self.destroyed}
 
 
 @dataclass(slots=True)
@@ -162,7 +177,7 @@ class Metadata:
                 "cas_required": self.cas_required,
                 "delete_version_after": self.delete_version_after,
                 "custom_metadata": self.custom_metadata,
-                "versions": {number: version.record() for number, version in self.versions.items()},
+                "versions": self.versions,
             }
         )
 
@@ -170,7 +185,9 @@ class Metadata:
     def from_bytes(cls, value: bytes) -> Metadata:
         """Parse metadata that `to_bytes` has serialised."""
         found = stored.decode(value)
-        found["versions"] = {int(number): Version.from_record(*record) for number, record in found["versions"].items()}
+        found["versions"] = dict(
+            zip(map(int, found["versions"]), map(Version, found["versions"].values()), strict=True)
+        )
         return _from_stored(cls, _METADATA, found)
 
     def version_dict(self, number: int) -> dict[str, Any]:
@@ -227,7 +244,7 @@ class Metadata:
         number = self.current_version + 1
         deletion = deletion_time(config, self, now)
         self.updated_time = timestamp(now)
-        self.versions[number] = Version(self.updated_time, deletion)
+        self.versions[number] = Version((self.updated_time, deletion, 0))
         self.current_version = number
         keep = max(config.max_versions, self.max_versions) or DEFAULT_MAX_VERSIONS
         old = [version for version in self.versions if version <= number - keep]
@@ -238,7 +255,7 @@ class Metadata:
         return number, old
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Found:
     """One version of a KV secret, as read from its metadata: its number, its record, and the secret's custom metadata."""
 
@@ -251,17 +268,29 @@ class Found:
         return _about(self.number, self.version, self.custom_metadata)
 
 
+class _ForReads(msgspec.Struct):
+    """The fields of serialised metadata that a read needs. The records of the versions stay encoded."""
+
+    current_version: int
+    custom_metadata: dict[str, Any] | None
+    versions: dict[int, msgspec.Raw]
+
+
+_decode_for_reads = msgspec.json.Decoder(_ForReads).decode
+_decode_record = msgspec.json.Decoder().decode
+
+
 def find_version(value: bytes, number: int) -> Found | None:
     """Return version `number` (0 for the current one) from serialised metadata, or None.
 
-    The other versions are not built.
+    The other versions are not decoded.
     """
-    found = stored.decode(value)
-    number = number or found["current_version"]
-    record = found["versions"].get(str(number))
+    found = _decode_for_reads(value)
+    number = number or found.current_version
+    record = found.versions.get(number)
     if record is None:
         return None
-    return Found(number, Version.from_record(*record), found["custom_metadata"])
+    return Found(number, Version(_decode_record(record)), found.custom_metadata)
 
 
 def _about(number: int, version: Version, custom: dict[str, str] | None) -> dict[str, Any]:

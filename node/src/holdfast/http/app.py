@@ -24,8 +24,10 @@ from holdfast.http.message import Receive, Redirect, Reply, Scope, Send, Stream
 from holdfast.http.proxies import Proxies
 from holdfast.http.request import decode, prepare, request_id
 from holdfast.http.time_limit import TimeLimit
-from holdfast.logical.response import ApiError, Operation, Response, StandbyError, unsupported_path
+from holdfast.logical.response import ApiError, Operation, StandbyError, unsupported_path
 from holdfast.storage.types import Body, BufferedBody, NotLeader, close
+
+_LISTS = (Operation.LIST, Operation.SCAN)
 
 
 class Aborted(Exception):
@@ -152,9 +154,19 @@ class Application:
 
     async def _local(self, request: Request) -> Reply:
         """Run a request whose head has been checked, on this server. Raise StandbyError if the leader has to run it."""
+        route = request.route
+        assert route is not None
+        work = self._pipeline.run(request, self._decode)
         try:
-            response = await self._run(request)
-            if request.operation in (Operation.LIST, Operation.SCAN):
+            # No time limit applies, because an interrupted initialization would lose its keys.
+            if route.served_by is ServedBy.HERE:
+                response = await work
+            else:
+                try:
+                    response = await self._limit.run(work)
+                except TimeoutError:
+                    raise await self._pipeline.refused(request, self._too_slow()) from None
+            if request.operation in _LISTS:
                 return await encode_in_slices(response, request.operation, request.request_id)
             return encode(response, request.operation, request.request_id)
         except StandbyError:
@@ -162,22 +174,12 @@ class Application:
         except Exception as error:  # The pipeline has audited it.
             return reply_for(error, request, self._unexpected)
 
-    async def _run(self, request: Request) -> Response | None:
-        pipeline, route = self._pipeline, request.route
-        assert route is not None
-        work = pipeline.run(request, self._decode)
-        # No time limit applies, because an interrupted initialization would lose its keys.
-        if route.served_by is ServedBy.HERE:
-            return await work
-        try:
-            return await self._limit.run(work)
-        except TimeoutError:
-            late = ApiError(
-                503,
-                f"the request took longer than {self._limit.limit:g} s (max_request_duration); "
-                "the outcome of a write is unknown",
-            )
-            raise await pipeline.refused(request, late) from None
+    def _too_slow(self) -> ApiError:
+        return ApiError(
+            503,
+            f"the request took longer than {self._limit.limit:g} s (max_request_duration); "
+            "the outcome of a write is unknown",
+        )
 
     async def _decode(self, request: Request) -> dict[str, Any]:
         json = forwarding.limits(self.context, request)[1]

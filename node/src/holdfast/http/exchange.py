@@ -45,10 +45,8 @@ class Exchange:
         "_body",
         "_discarded",
         "_done",
-        "_expects_continue",
         "_flow",
         "_left",
-        "_length",
         "_refusal",
         "_taken",
         "_transport",
@@ -84,9 +82,6 @@ class Exchange:
         self.drain = DRAIN
         self._left: int | None = None  # bytes that may still come; None until the request is admitted
         self._body: list[bytes] = []
-        length = request.headers.get(b"content-length")
-        self._length = int(length) if length is not None else 0
-        self._expects_continue = request.headers.get(b"expect", b"").lower() == b"100-continue"
 
     def body(self, piece: bytes) -> None:
         """Add a chunk of the body. Refuse the request if the body is too large or the memory budget is used up."""
@@ -136,10 +131,12 @@ class Exchange:
         if refusal is not None:
             self._refuse(refusal)
             return refusal
-        if not self._expects_continue:
+        headers = self.request.headers
+        expects_continue = headers.get(b"expect", b"").lower() == b"100-continue"
+        if not expects_continue:
             self.drain = ADMITTED_DRAIN
         limit = self._app.limit_of(self.request)
-        if max(self._length, self._taken) > limit:
+        if max(int(headers.get(b"content-length", 0)), self._taken) > limit:
             self.refuse(too_large())
             return None
         if self.request.auth_requirement is AuthRequirement.NONE:
@@ -148,7 +145,7 @@ class Exchange:
                 return None
             self._anonymous = True
         self._left = limit - self._taken
-        if self._expects_continue and self._alone:
+        if expects_continue and self._alone:
             self._transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
         return None
 
@@ -163,6 +160,8 @@ class Exchange:
         """Drop the buffered request body and return its bytes to the shared memory budget."""
         self._body = []
         taken, self._taken = self._taken, 0
+        if not taken:
+            return
         self._app.context.bodies.give(taken)
         if self._anonymous:
             self._app.context.anonymous_bodies.give(taken)
@@ -182,9 +181,9 @@ class Exchange:
             return
         if self.response_complete:
             return
-        body = self._body
-        self.request.body = body[0] if len(body) == 1 else b"".join(body)
-        self._body = []
+        if self._body:
+            self.request.body = b"".join(self._body)  # A single chunk is not copied.
+            self._body = []
         try:
             reply = await self._app.answer(self.request)
             if self.request.client is None:

@@ -28,14 +28,28 @@ _OPERATIONS = {
     "SCAN": Operation.SCAN,
     "HEAD": Operation.HEADER,
 }
+_WRITES = (Operation.UPDATE, Operation.PATCH)
 _NO_ESCAPE = re.compile("%(?![0-9A-Fa-f]{2})")
 _RESERVED = ("list", "scan", "help")
+_ID_FORM = "xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx "  # Each x stands for a random hexadecimal digit.
+_IDS_AT_ONCE = 256
+_unused_ids: list[str] = []
+
+
+def _request_ids() -> list[str]:
+    """Return many random version 4 UUIDs, from one system call."""
+    ids = bytearray(urandom(len(_ID_FORM) * _IDS_AT_ONCE // 2).hex().encode())
+    for position, character in enumerate(_ID_FORM):
+        if character != "x":
+            ids[position :: len(_ID_FORM)] = character.encode() * _IDS_AT_ONCE
+    return ids.decode().split()
 
 
 def request_id() -> str:
-    """Return a random version 4 UUID. Every request needs one, and this costs a third of uuid.uuid4()."""
-    text = urandom(16).hex()
-    return f"{text[:8]}-{text[8:12]}-4{text[13:16]}-a{text[17:20]}-{text[20:]}"
+    """Return a random version 4 UUID. Every request needs one, and uuid.uuid4() is much slower."""
+    if not _unused_ids:
+        _unused_ids.extend(_request_ids())
+    return _unused_ids.pop()
 
 
 def prepare(request: Request) -> None:
@@ -54,8 +68,9 @@ def prepare(request: Request) -> None:
         text = name.decode("latin-1").strip().strip("/")
         request.namespace = "" if text == "root" else text
     operation = _OPERATIONS.get(request.method)
-    if operation is Operation.READ and request.query:
-        operation = _of_query(request)
+    if operation is Operation.READ:
+        if request.query:
+            operation = _of_query(request)
     elif operation is Operation.PATCH:
         _check_patch(request)
     elif operation is Operation.UPDATE and path.endswith("/"):
@@ -144,7 +159,7 @@ async def decode(request: Request, limits: JsonLimits) -> dict[str, Any]:
 
     Raise ApiError 400 if it is invalid.
     """
-    if request.operation in (Operation.UPDATE, Operation.PATCH):
+    if request.operation in _WRITES:
         if request.route is not None and request.route.struct:
             return await typed(request.body, limits, request.route.struct, request.route.parameters)
         if request.operation is Operation.UPDATE and _is_form(request):

@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
+from operator import mul
 from typing import NamedTuple
 
 PREFIX = "vault"  # The prefix of the metric names that are shared with OpenBao.
@@ -54,7 +55,7 @@ class Interval:
         self.count = 0
         self.sum = self.squares = self.most = 0.0
         self.least = math.inf
-        self.buckets: dict[int, int] = {}
+        self.buckets: Counter[int] = Counter()
 
 
 _NEVER = Interval(-math.inf)
@@ -105,29 +106,33 @@ def interval_at(now: float) -> float:
     return (now - ORIGIN) // INTERVAL
 
 
-def add(tallies: Iterable[Tally], now: float, value: float = 0.0) -> None:
-    """Record one event with `value`, such as a request and its duration, in each of the metric `tallies`.
+def interval_end(now: float) -> float:
+    """Return the time at which the aggregation interval that contains `now` ends."""
+    return ORIGIN + (interval_at(now) + 1) * INTERVAL
 
-    This runs for every request, so it avoids function calls.
+
+def add(tallies: Iterable[Tally], now: float, *values: float) -> None:
+    """Record events in each of the metric `tallies`: one for each of `values`, such as the durations of requests.
+
+    Without values, record one event.
     """
-    number = (now - ORIGIN) // INTERVAL
-    bucket = int(value ** (1 / _ROOT) * _SCALE)
+    values = values or (0.0,)
+    number, total, squares = interval_at(now), sum(values), sum(map(mul, values, values))
+    least, most = min(values), max(values)
+    buckets = [int(value ** (1 / _ROOT) * _SCALE) for value in values]
     for tally in tallies:
-        tally.count += 1
-        tally.sum += value
+        tally.count += len(values)
+        tally.sum += total
         interval = tally.last
         if interval.number != number:
             tally.before = interval
             tally.last = interval = Interval(number)
-        interval.count += 1
-        interval.sum += value
-        interval.squares += value * value
-        if value < interval.least:
-            interval.least = value
-        if value > interval.most:
-            interval.most = value
-        buckets = interval.buckets
-        buckets[bucket] = buckets[bucket] + 1 if bucket in buckets else 1
+        interval.count += len(values)
+        interval.sum += total
+        interval.squares += squares
+        interval.least = min(interval.least, least)
+        interval.most = max(interval.most, most)
+        interval.buckets.update(buckets)
 
 
 class Kind(Enum):

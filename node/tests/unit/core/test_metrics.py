@@ -18,7 +18,7 @@ from holdfast.core.pipeline.metrics import RequestMetrics
 from holdfast.core.request import AuthRequirement, Request
 from holdfast.logical.response import ApiError, Operation
 from holdfast.logical.ttl import TtlLimits
-from holdfast.telemetry.metrics import Tally, flat
+from holdfast.telemetry.metrics import INTERVAL, ORIGIN, Tally, flat
 from tests.unit.conftest import Node, make_node
 
 _MOUNTS = router().mounts
@@ -90,6 +90,29 @@ def test_per_mount_summaries_are_bounded_and_removed(audit: Any, monkeypatch: py
     assert counts(traffic) == {"holdfast_responses_total200": 10, "vault_core_handle_request": 10}
     note(traffic, "m0/")
     assert counts(traffic)["vault_route_read_m0_"] == 1
+
+
+def test_requests_count_in_the_interval_in_which_they_ended(audit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    traffic = RequestMetrics(audit)
+    for end, milliseconds in ((-0.003, 2), (-0.002, 6), (-0.001, 4), (0.001, 8)):
+        now = ORIGIN + INTERVAL + end
+        monkeypatch.setattr(metrics, "perf_counter", lambda now=now: now)
+        traffic.note(Request(Operation.READ, "a", route=_MOUNTS), 200, now - milliseconds / 1000)
+    tally = next(family for family in traffic.figures() if family.name == "vault.core.handle_request").series[0][1]
+    assert isinstance(tally, Tally)
+    found = [(i.number, i.count, i.sum, i.squares, i.least, i.most) for i in (tally.before, tally.last)]
+    assert found == [pytest.approx((0, 3, 12, 56, 2, 6)), pytest.approx((1, 1, 8, 64, 8, 8))]
+
+
+def test_a_request_during_a_scrape_keeps_an_idle_summary(audit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    traffic = RequestMetrics(audit)
+    note(traffic, "a/")
+    monkeypatch.setattr(metrics, "perf_counter", lambda: time.perf_counter() + 90_000)
+    scraping = traffic.figures()
+    next(scraping)
+    note(traffic, "a/")
+    list(scraping)
+    assert counts(traffic)["vault_route_read_a_"] == 2
 
 
 def test_audit_failures(audit: Any) -> None:

@@ -66,7 +66,8 @@ def test_reading_one_version_agrees_with_the_whole_record(writes: int, number: i
     metadata.max_versions, metadata.custom_metadata = keep, custom
     for step in range(writes):
         metadata.add_version(Config(), datetime.now(UTC) + timedelta(seconds=step))
-    metadata.versions[writes].destroyed = bool(number % 2)
+    if number % 2:
+        metadata.versions[writes].destroy()
     found = find_version(metadata.to_bytes(), number)
     wanted = number or metadata.current_version
     if wanted not in metadata.versions:

@@ -62,7 +62,7 @@ async def test_ended_work_is_forgotten() -> None:
     limit = TimeLimit(60)
     for number in range(50):
         await limit.run(value(number))
-    assert len(limit) == 1
+    assert len(limit) == 0
 
 
 async def test_finished_work_is_forgotten_behind_a_slow_task() -> None:
@@ -72,6 +72,6 @@ async def test_finished_work_is_forgotten_behind_a_slow_task() -> None:
     await asyncio.sleep(0)
     for number in range(5000):
         await limit.run(value(number))
-    assert len(limit) < 2500
+    assert len(limit) == 1
     never.set()
     assert await slow

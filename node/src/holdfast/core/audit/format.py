@@ -8,12 +8,14 @@ import hashlib
 import uuid
 from collections.abc import Callable, Container, Mapping
 from datetime import UTC, datetime
+from functools import lru_cache
+from itertools import compress
 from typing import Any, NamedTuple
 
 from holdfast.audit.types import EntryFormat
 from holdfast.core.audit.broker import AuditBroker
 from holdfast.core.audit.hashing import Salt, hashed
-from holdfast.core.mounts.entry import AUTH_PATH, MountEntry
+from holdfast.core.mounts.entry import AUTH_PATH, PLUGIN_VERSION, MountEntry
 from holdfast.core.request import MAX_FIELDS, AuthRequirement, Outcome, Request
 from holdfast.logical.numbers import Encoded, encode, encode_line
 from holdfast.logical.response import Operation, Response, wrapped
@@ -21,6 +23,7 @@ from holdfast.logical.response import Operation, Response, wrapped
 MountOf = Callable[[str], MountEntry | None]
 
 _PLACEHOLDER = b"\0"  # A placeholder for the data. This byte cannot occur in JSON.
+_REMEMBERED = 256  # Number of client IDs that are kept for reuse.
 _NAMESPACE = {"id": "root"}
 # The messages of these errors may echo the request. So `error` holds only the category, and the message is hashed as
 # data.
@@ -102,8 +105,9 @@ class EntryFormatter:
         """
         first, *others = encode_line(entry).split(_PLACEHOLDER)
         line = [self._style.prefix.encode(), first]
-        for item, after in zip((item for item in data if item.value), others, strict=True):
-            line += [*await hashed(item.value, self._salt, item.clear, item.credential), after]
+        for item in data:
+            if item.value:
+                line += [*await hashed(item.value, self._salt, item.clear, item.credential), others.pop(0)]
         return line
 
     def _entry(self, kind: str, request: Request, mount: MountEntry | None, outcome: Outcome | None) -> dict[str, Any]:
@@ -130,11 +134,11 @@ class EntryFormatter:
                 remaining_uses=max(caller.num_uses, 0) + counted,  # Includes the current use.
                 token_type="service",  # noqa: S106
                 token_ttl=int(caller.ttl),
-                token_issue_time=_time(datetime.fromtimestamp(int(caller.creation_time), UTC)),
+                token_issue_time=datetime.fromtimestamp(int(caller.creation_time), UTC),
             )
         about = _without_empty(
             id=request.request_id,
-            client_id=caller and _client_id(caller.policies),
+            client_id=caller and _client_id(*caller.policies),
             operation="create" if request.creates else request.operation and request.operation.value,
             **_mount(mount, "mount_running_version"),
             client_token=token,
@@ -146,7 +150,7 @@ class EntryFormatter:
             wrap_ttl=int(request.wrap_ttl),
             headers=self._broker.headers and self._headers(request),
         )
-        return {"time": _time(datetime.now(UTC)), "type": kind, "auth": auth, "request": about}
+        return {"time": datetime.now(UTC), "type": kind, "auth": auth, "request": about}
 
     def _sent(self, request: Request, mount: MountEntry | None) -> _Data:
         """Return a request's data for its audit log entry, with the rules for which of its fields are hashed.
@@ -155,6 +159,8 @@ class EntryFormatter:
         turns into such a name, and may contain secrets.
         """
         row, data = request.mount_route or request.route, request.data
+        if not data:
+            return _Data(data, ())
         kinds = {item.name: item.kind for item in row.parameters} if row is not None else {}
         if self._salt is not None and row is not None and not row.any_fields and len(data) <= MAX_FIELDS:
             data = {
@@ -208,11 +214,12 @@ class EntryFormatter:
 def probe(style: EntryFormat) -> list[bytes]:
     """Return the test entry that is written to check a new device."""
     about = {"id": str(uuid.uuid4()), "operation": "update", "namespace": _NAMESPACE, "path": "sys/audit/test"}
-    entry = {"time": _time(datetime.now(UTC)), "type": "request", "auth": {"token_type": "default"}, "request": about}
+    entry = {"time": datetime.now(UTC), "type": "request", "auth": {"token_type": "default"}, "request": about}
     return [style.prefix.encode(), encode(entry), b"\n"]
 
 
-def _client_id(policies: list[str]) -> str:
+@lru_cache(maxsize=_REMEMBERED)
+def _client_id(*policies: str) -> str:
     """Return the client ID for a token.
 
     As in OpenBao, tokens without an entity share an ID if they have the same policies.
@@ -221,15 +228,11 @@ def _client_id(policies: list[str]) -> str:
 
 
 def _without_empty(**fields: Any) -> dict[str, Any]:
-    return {name: value for name, value in fields.items() if value}
+    return dict(compress(fields.items(), fields.values()))
 
 
 def _placeholder(data: Any) -> Encoded | None:
     return Encoded(_PLACEHOLDER) if data else None
-
-
-def _time(moment: datetime) -> str:
-    return moment.isoformat().replace("+00:00", "Z")
 
 
 def _mount(mount: MountEntry | None, version: str) -> dict[str, str]:
@@ -239,7 +242,7 @@ def _mount(mount: MountEntry | None, version: str) -> dict[str, str]:
         "mount_point": mount.prefix,
         "mount_type": mount.type,
         "mount_accessor": mount.accessor,
-        version: mount.info()["running_plugin_version"],
+        version: PLUGIN_VERSION,
         "mount_class": "auth" if mount.table == "auth" else "secret",
     }
 

@@ -6,11 +6,13 @@ Field names are never hashed. Numbers, booleans and timestamps are hashed only i
 
 from __future__ import annotations
 
-import hmac
 import re
 from collections.abc import Callable, Container, Iterator
 from datetime import datetime
 from typing import Any
+
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.hmac import HMAC
 
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
@@ -20,6 +22,7 @@ _PREFIX = "hmac-sha256:"
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)", re.ASCII)
 _PLAIN = frozenset((type(None), bool, int, float, Number))
 _CHUNK_CHARS = 65_536  # Characters of a string that are hashed or copied in one step.
+_SHORT_CHARS = 4096  # Strings up to this length are hashed or copied without a pause.
 _CHUNK_ITEMS = 256  # List items that are processed in one step.
 _BYTES_PER_STEP = 1024  # Bytes of JSON produced between two checks of the time slice.
 
@@ -28,7 +31,7 @@ class Salt:
     """The HMAC key of one audit device."""
 
     def __init__(self, key: bytes | bytearray) -> None:
-        self._keyed = hmac.new(key, digestmod="sha256")
+        self._keyed = HMAC(key, SHA256())
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Salt) and self.hash("") == other.hash("")
@@ -39,19 +42,18 @@ class Salt:
         """Return the HMAC of a short string, as it appears in the audit log."""
         digest = self._keyed.copy()
         digest.update(text.encode(errors="replace"))
-        return _PREFIX + digest.hexdigest()
+        return _PREFIX + digest.finalize().hex()
 
     def steps(self, text: str) -> Iterator[bytes]:
-        """Hash a string of any length in steps, and yield the HMAC as a JSON string.
+        """Hash a long string in steps, and yield the HMAC as a JSON string.
 
         Yield b"" where the caller may pause.
         """
         digest = self._keyed.copy()
         for start in range(0, len(text), _CHUNK_CHARS):
             digest.update(text[start : start + _CHUNK_CHARS].encode(errors="replace"))
-            if len(text) > 1024:
-                yield b""
-        yield f'"{_PREFIX}{digest.hexdigest()}"'.encode()
+            yield b""
+        yield f'"{_PREFIX}{digest.finalize().hex()}"'.encode()
 
 
 async def hashed(
@@ -74,6 +76,21 @@ async def hashed(
     return [*pieces, bytes(piece)]
 
 
+def _scalar(value: Any, name: str, salt: Salt | None, clear: Container[str], strict: bool) -> bytes | None:
+    """Return the JSON of a string, number, boolean or null in the field `name`, or None if it needs several steps."""
+    if isinstance(value, str):
+        if len(value) > _SHORT_CHARS:
+            return None
+        if salt is not None and name not in clear and (strict or not _is_time(value)):
+            value = salt.hash(value)
+    elif type(value) not in _PLAIN:
+        return None
+    elif strict and salt is not None and name not in clear and value is not None:
+        # Convert it to a string the way the handler does.
+        return _scalar(fields.string({name: value}, name), name, salt, clear, strict)
+    return encode(value)
+
+
 def _value(
     value: Any,
     name: str,
@@ -82,23 +99,25 @@ def _value(
     strict: bool,
     credential: Callable[[str], bool] | None = None,
 ) -> Iterator[bytes]:
-    if isinstance(value, str):
-        yield from (
-            _text(value) if salt is None or name in clear or (not strict and _is_time(value)) else salt.steps(value)
-        )
-    elif strict and salt is not None and name not in clear and value is not None and type(value) in _PLAIN:
-        yield from salt.steps(fields.string({name: value}, name))  # Convert it to a string the way the handler does.
-    elif type(value) in _PLAIN:
-        yield encode(value)
-    elif isinstance(value, dict):
+    if isinstance(value, dict):
         yield b"{"
-        for number, (key, item) in enumerate(value.items()):
-            if number:
-                yield b","
-            yield from _text(str(key))
-            yield b":"
-            yield from _value(item, key, salt, clear, strict or (credential is not None and credential(key)))
+        comma = b""
+        for key, item in value.items():
+            inner = strict or (credential is not None and credential(key))
+            label = str(key)
+            if len(label) <= _SHORT_CHARS and (short := _scalar(item, key, salt, clear, inner)) is not None:
+                yield b"%b%b:%b" % (comma, encode(label), short)
+            else:
+                yield from _text(label, comma, b":")
+                yield from _value(item, key, salt, clear, inner)
+            comma = b","
         yield b"}"
+    elif (short := _scalar(value, name, salt, clear, strict)) is not None:
+        yield short
+    elif isinstance(value, str):
+        yield from _text(value) if salt is None or name in clear else salt.steps(value)
+    elif isinstance(value, Number) and salt is not None:  # A very long number in a credential.
+        yield from salt.steps(fields.string({name: value}, name))
     elif isinstance(value, list | tuple):
         yield b"["
         for start in range(0, len(value), _CHUNK_ITEMS):
@@ -117,14 +136,14 @@ def _value(
         yield from _value(decode(encode(value)), name, salt, clear, strict)
 
 
-def _text(text: str) -> Iterator[bytes]:
+def _text(text: str, before: bytes = b"", after: bytes = b"") -> Iterator[bytes]:
     if len(text) <= _CHUNK_CHARS:
-        yield encode(text)
+        yield before + encode(text) + after
         return
-    yield b'"'
+    yield before + b'"'
     for start in range(0, len(text), _CHUNK_CHARS):
         yield encode(text[start : start + _CHUNK_CHARS])[1:-1]
-    yield b'"'
+    yield b'"' + after
 
 
 def _is_time(text: str) -> bool:

@@ -47,10 +47,14 @@ class ServingState:
 
         Raises Unavailable, and the same errors as `unsealed`.
         """
-        try:
-            return self.serving() or await self.taking_over()
-        except StandbyError:
-            state, loader = self.unsealed(), self._loader
+        state, loader = self.unsealed(), self._loader
+        if self.ha is None or self.ha.is_leader():
+            if loader is not None and loader.current():
+                return state
+            try:
+                return await self.taking_over()
+            except StandbyError:
+                state, loader = self.unsealed(), self._loader
         return await self.loaded(again=False) if loader is not None and loader.empty else state
 
     async def following(self) -> UnsealedState:

@@ -31,7 +31,7 @@ AUTH_PATH = "auth/"
 BUILT_IN = ("cubbyhole", "identity", "system", "token")  # Types of the mounts that every cluster starts with.
 PROTECTED = ("audit/", "auth/", "sys/", "cubbyhole/", "identity/")
 _PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
-_VERSION = "v0+builtin.holdfast"
+PLUGIN_VERSION = "v0+builtin.holdfast"
 # Indexed by the number that OpenBao stores.
 _TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
 _KNOWN_FIELDS = frozenset(
@@ -176,7 +176,7 @@ class MountEntry:
             "local": self.local,
             "options": self.shown_options,
             "plugin_version": "",
-            "running_plugin_version": _VERSION,
+            "running_plugin_version": PLUGIN_VERSION,
             "running_sha256": "",
             "seal_wrap": self.seal_wrap,
             "type": self.type,

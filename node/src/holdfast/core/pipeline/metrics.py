@@ -6,17 +6,19 @@ Only a request's operation, mount, status and duration are recorded.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from time import perf_counter
 from typing import Protocol
 
 from holdfast.core.request import AuthRequirement, Request, ServedBy
 from holdfast.logical.response import Operation
-from holdfast.telemetry.metrics import INTERVAL, Family, Kind, Tally, add, flat, interval_at
+from holdfast.telemetry.metrics import INTERVAL, Family, Kind, Tally, add, flat, interval_at, interval_end
 
 MAX_ROUTES = 5000  # Maximum number of (operation, mount) pairs that get their own summary.
 _MAX_MOUNT_PATH_CHARS = 200  # Maximum characters of a mount path in a metric name.
 _IDLE_TIMEOUT_S = 86_400.0  # Seconds without a request after which a summary is dropped, since its mount may be gone.
+_BATCH_S = 0.05  # Seconds of requests that are added to the tallies together, which is cheaper than one by one.
 _READ_OPERATIONS = (Operation.READ, Operation.HEADER)
 # Exported from the start, because Prometheus cannot see an increase in a series that has just appeared.
 _COMMON_STATUSES = (200, 204, 400, 403, 404, 500, 503)
@@ -40,6 +42,9 @@ class RequestMetrics:
         # Keyed by the Prometheus metric name, which several mounts may share.
         self._routes: dict[str, tuple[str, Tally]] = {}
         self._known: dict[tuple[Operation | None, str, str], Tally] = {}  # A lookup cache for `_routes`.
+        # The durations that have not been added yet, by their tallies. All belong to one aggregation interval.
+        self._batch: defaultdict[tuple[Tally, ...], list[float]] = defaultdict(list)
+        self._batch_start = self._batch_end = 0.0
 
     def note(self, request: Request, status: int, began: float | None = None) -> None:
         """Record a finished request.
@@ -54,6 +59,8 @@ class RequestMetrics:
                 return
             began = None  # The duration of init or unseal would distort the latency metrics.
         now = perf_counter()
+        if now >= self._batch_end:
+            self._add_batch(now)
         try:
             answers = self._statuses[status]
         except KeyError:
@@ -61,7 +68,7 @@ class RequestMetrics:
         if status >= 500:
             self._note_audit(now)
         if began is None or route is None:
-            add((answers,), now)
+            self._batch[answers,].append(0.0)
             return
         total = (
             self._logins if mount is not None and request.auth_requirement is AuthRequirement.NONE else self._requests
@@ -71,10 +78,17 @@ class RequestMetrics:
         elif route.handlers and not route.mounted:
             key = operation, "mounts", "sys/"
         else:
-            add((answers, total), now, (now - began) * 1000)
+            self._batch[answers, total].append((now - began) * 1000)
             return
-        own = self._known[key] if key in self._known else self._route(*key)
-        add((answers, total, own), now, (now - began) * 1000)
+        own = self._known.get(key) or self._route(*key)
+        self._batch[answers, total, own].append((now - began) * 1000)
+
+    def _add_batch(self, now: float) -> None:
+        """Add the collected durations to their tallies, and start a new batch."""
+        for tallies, durations in self._batch.items():
+            add(tallies, self._batch_start, *durations)
+        self._batch.clear()
+        self._batch_start, self._batch_end = now, min(now + _BATCH_S, interval_end(now))
 
     def _route(self, operation: Operation | None, table: str, path: str) -> Tally:
         place = f"{'auth/' if table == 'auth' else ''}{path[:-1][:_MAX_MOUNT_PATH_CHARS]}/"
@@ -96,6 +110,7 @@ class RequestMetrics:
     def figures(self, _cluster: str = "") -> Iterator[Family]:
         """Yield the request metrics one at a time. Other requests may be handled between two of them."""
         now = perf_counter()
+        self._add_batch(now)
         self._note_audit(now)
         for name, tally in zip(("request", "response"), self._unaudited, strict=True):
             text = f"{name.capitalize()}s that no audit device has recorded."
@@ -107,6 +122,8 @@ class RequestMetrics:
         oldest = interval_at(now) - _IDLE_TIMEOUT_S / INTERVAL
         for key in sorted(self._routes):
             found = self._routes.get(key)
+            if found is not None and found[1].last.number < oldest:
+                self._add_batch(perf_counter())  # It may have had a request since this scrape began.
             if found is not None and found[1].last.number >= oldest:
                 yield _summary(found[0], "Milliseconds of one operation on one mount.", found[1])
             elif found is not None:

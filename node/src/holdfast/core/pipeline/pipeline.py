@@ -210,7 +210,7 @@ class Pipeline:
     async def _parse(self, request: Request, route: Route, state: UnsealedState | None, decode: Decode) -> None:
         """Decode the body, find the request's mount, and check the field lengths against the mount's route."""
         decoded = route.form is BodyFormat.ENVELOPE or route.struct
-        if decoded:
+        if decoded and (request.query or request.operation not in _READS):  # A read has its fields in the query.
             request.data = await decode(request)
         if route.mounted and state is not None:
             request.mount, request.mount_route, request.params = state.mounts.locate(request.path)

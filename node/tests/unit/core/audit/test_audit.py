@@ -69,6 +69,14 @@ def answering(node: Any, handler: Any) -> None:
     node.pipeline.router = Router((Route("sys/mine", {Operation.READ: handler}, ""),), node.pipeline.router.mounts)
 
 
+@pytest.mark.parametrize("length", [1, 4094, 4095, 70_000])
+async def test_short_and_long_values_are_hashed_alike(length: int) -> None:
+    text, salt = "0." + "1" * length, Salt(b"k")
+    data = {"text": text, "number": Number(text), text: [text], "open": text}
+    found = json.loads(b"".join(await hashed(data, salt, {"open"}, "number".__eq__)))
+    assert found == {"text": salt.hash(text), "number": salt.hash(text), text: [salt.hash(text)], "open": text}
+
+
 async def test_which_values_are_hashed() -> None:
     long, time = "ä" * 200_000, "2020-01-01T00:00:00.5Z"
     data = {
