@@ -9,7 +9,7 @@ import os
 import threading
 import time
 import uuid
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -18,7 +18,6 @@ from holdfast.consensus.wal.resource_errors import is_disk_full
 from holdfast.seals.types import WrongSealKey
 from holdfast.snapshot.archive import ArchiveReader, SnapshotError, Verified, parse_sums
 from holdfast.snapshot.sealer import Check, Sealer
-from holdfast.state.pace import Pace
 from holdfast.state.records import EntryDecoder, RecordError
 from holdfast.storage.types import NoSpace, Snapshots, StorageError
 
@@ -144,8 +143,13 @@ class Restorer:
         return index
 
     async def _receive(self, chunks: AsyncIterator[bytes], path: Path, later: tuple[str, ...]) -> Verified:
-        """Verify the uploaded archive while writing its state.bin to `path`."""
+        """Verify the uploaded archive while writing its state.bin to `path`.
+
+        A worker thread processes one batch while the next one arrives.
+        """
         sink = await asyncio.to_thread(_Sink, path, self._required, later, self.snapshots)
+        loop = asyncio.get_running_loop()
+        feeding = loop.run_in_executor(None, sink.feed, ())
         try:
             batch: list[bytes] = []
             size = 0
@@ -153,14 +157,16 @@ class Restorer:
                 batch.append(chunk)
                 size += len(chunk)
                 if size >= _BATCH:
-                    await asyncio.to_thread(sink.feed, b"".join(batch))
+                    await feeding
+                    feeding = loop.run_in_executor(None, sink.feed, batch)
                     self.status.done += size
-                    batch.clear()
-                    size = 0
-            await asyncio.to_thread(sink.feed, b"".join(batch))
+                    batch, size = [], 0
+            await feeding
+            await asyncio.to_thread(sink.feed, batch)
             self.status.done += size
             return await asyncio.to_thread(sink.finish)
         finally:
+            feeding.cancel()
             sink.ended = True  # abort the current chunk, which may take long to decompress
             await asyncio.to_thread(sink.close)
 
@@ -196,7 +202,6 @@ class _Sink:
         self._size = self._entries = 0  # of the state
         self._missing = set(required)
         self._unsynced = 0
-        self._pace = Pace()
         self._lock = threading.Lock()  # `close` waits for `feed`
         self.ended = False
         self._decoder = EntryDecoder()
@@ -206,21 +211,22 @@ class _Sink:
             descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
         except OSError as error:
             raise _disk(error) from None
-        self._file: BinaryIO = os.fdopen(descriptor, "wb", buffering=_BATCH)
+        self._file: BinaryIO = os.fdopen(descriptor, "wb")
 
-    def feed(self, data: bytes) -> None:
+    def feed(self, chunks: Iterable[bytes]) -> None:
         try:
             with self._lock:
-                self._reader.feed(data)
+                for chunk in chunks:
+                    self._reader.feed(chunk)
         except RecordError as error:
             raise SnapshotError(str(error)) from None
         except OSError as error:
             raise _disk(error) from None
 
     def _state(self, piece: bytes) -> None:
+        # This needs no `Pace`, because each piece is inflated, hashed and written without the GIL.
         if self.ended:
             raise SnapshotError(_GONE)
-        self._pace()
         self._file.write(piece)
         self._size += len(piece)
         self._unsynced += len(piece)

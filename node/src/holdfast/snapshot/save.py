@@ -5,18 +5,18 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncGenerator, Iterator
+from collections.abc import AsyncGenerator
 from concurrent.futures import ThreadPoolExecutor
-from itertools import islice
+from itertools import islice, starmap
 
 from holdfast.snapshot.archive import ArchiveWriter, Meta, SnapshotServer
 from holdfast.snapshot.sealer import Sealer
-from holdfast.state.pace import Pace
-from holdfast.state.records import encode_entry, encoded_size
+from holdfast.state.records import encode_entries, encoded_size
 from holdfast.storage.types import SnapshotSource
 
+# The worker thread waits for the event loop after each piece or batch, so it never holds the GIL for longer than one.
 _PIECE = 512 * 1024  # bytes of state.bin in one piece
-_ENTRIES_PER_BATCH = 4096  # entries measured per call to the worker thread
+_ENTRIES_PER_BATCH = 2048  # entries measured per call to the worker thread
 _THREAD = ThreadPoolExecutor(1, "snapshots")  # shared, so many downloads slow the server no more than one
 
 
@@ -27,19 +27,17 @@ async def archive_stream(source: SnapshotSource, sealer: Sealer) -> AsyncGenerat
     archive lacks SHA256SUMS.sealed, so every reader recognises it as incomplete.
     """
     loop = asyncio.get_running_loop()
-    sizes, size = _sizes(source), 0
-    while portion := await _ended(loop.run_in_executor(_THREAD, next, sizes, 0)):
+    measured, size = starmap(encoded_size, source.entries()), 0
+    while portion := await _ended(loop.run_in_executor(_THREAD, sum, islice(measured, _ENTRIES_PER_BATCH))):
         size += portion
     servers = tuple(SnapshotServer(server.node_id, server.address, server.voter) for server in source.servers)
     meta = Meta(source.index, source.term, size, source.configuration_index, servers)
     writer = ArchiveWriter(meta, int(time.time()))
-    blocks = _blocks(source)
-    pace = Pace()
+    entries = iter(source.entries())
 
     def produce() -> bytes | None:
-        pace()
-        block = next(blocks, None)
-        return None if block is None else writer.state(block)
+        block = encode_entries(entries, _PIECE)
+        return writer.state(block) if block else None
 
     # Test the seal first, so that a server that has just been sealed fails before the first byte is sent.
     await sealer.seal_wrap(b"")
@@ -65,30 +63,3 @@ async def _ended(work: asyncio.Future[int]) -> int:
         return await asyncio.shield(work)
     finally:
         await asyncio.wait([work])
-
-
-def _sizes(source: SnapshotSource) -> Iterator[int]:
-    """Yield, batch by batch, how many bytes the stored entries will take in a snapshot's state.bin."""
-    pace = Pace()
-    entries = iter(source.entries())
-    while portion := list(islice(entries, 256)):
-        size = sum(encoded_size(key, value) for key, value in portion)
-        for _ in range(_ENTRIES_PER_BATCH // 256 - 1):
-            pace()
-            size += sum(encoded_size(key, value) for key, value in islice(entries, 256))
-        yield size
-
-
-def _blocks(source: SnapshotSource) -> Iterator[bytes]:
-    parts: list[bytes] = []
-    size = 0
-    for key, value in source.entries():
-        record = encode_entry(key, value)
-        parts.append(record)
-        size += len(record)
-        if size >= _PIECE:
-            yield b"".join(parts)
-            parts.clear()
-            size = 0
-    if parts:
-        yield b"".join(parts)

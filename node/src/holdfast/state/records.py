@@ -7,7 +7,8 @@ seal_wrap=3}. Fields are written in order, and empty ones are omitted.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from typing import BinaryIO
 
 MAX_RECORD = 64 * 1024 * 1024  # bytes; far above any entry that could have been written
@@ -29,28 +30,37 @@ def _uvarint(number: int) -> bytes:
     return bytes(out)
 
 
+@lru_cache(maxsize=1024)  # most entries share their lengths with many others
+def _framing(key_size: int, value_size: int) -> tuple[bytes, bytes, int]:
+    """Return the bytes before a record's key, the bytes between its key and its value, and its whole length."""
+    before = b"\x0a" + _uvarint(key_size) if key_size else b""
+    between = b"\x12" + _uvarint(value_size) if value_size else b""
+    size = len(before) + key_size + len(between) + value_size
+    length = _uvarint(size)
+    return length + before, between, len(length) + size
+
+
+def encode_entries(entries: Iterable[tuple[str, bytes]], enough: int) -> bytes:
+    """Return the records of the next `entries`, until they have `enough` bytes or no entry is left."""
+    parts: list[bytes] = []
+    for key, value in entries:
+        name = key.encode()
+        before, between, size = _framing(len(name), len(value))
+        parts += (before, name, between, value)
+        enough -= size
+        if enough <= 0:
+            break
+    return b"".join(parts)
+
+
 def encode_entry(key: str, value: bytes) -> bytes:
     """Return the length-prefixed record for a key and its stored value."""
-    name = key.encode("utf-8")
-    head = b"\x0a" + _uvarint(len(name)) + name if name else b""
-    if value:
-        head += b"\x12" + _uvarint(len(value))
-    return _uvarint(len(head) + len(value)) + head + value
+    return encode_entries(((key, value),), 0)
 
 
 def encoded_size(key: str, value: bytes) -> int:
     """Return the length of `encode_entry(key, value)` in bytes, without building it."""
-    name = len(key) if key.isascii() else len(key.encode("utf-8"))
-    size = 0
-    if name:
-        size += 1 + _width(name) + name
-    if value:
-        size += 1 + _width(len(value)) + len(value)
-    return _width(size) + size
-
-
-def _width(number: int) -> int:
-    return max(1, (number.bit_length() + 6) // 7)
+    return _framing(len(key.encode()), len(value))[2]
 
 
 def _read_uvarint(buffer: bytes | bytearray, position: int, end: int) -> tuple[int, int] | None:

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from holdfast.state.records import EntryDecoder, RecordError, decode_entries, encode_entry, encoded_size
+from holdfast.state.records import EntryDecoder, RecordError, decode_entries, encode_entries, encode_entry, encoded_size
 
 ENTRIES = st.lists(st.tuples(st.text(max_size=300), st.binary(max_size=400)), max_size=8)
 
@@ -25,6 +25,16 @@ def test_round_trip_in_any_pieces(entries: list[tuple[str, bytes]], piece: int) 
         found += decoder.feed(data[start : start + piece])
     decoder.finish()
     assert found == entries
+
+
+@given(ENTRIES, st.integers(1, 1500))
+def test_batches_end_with_the_record_that_fills_them(entries: list[tuple[str, bytes]], enough: int) -> None:
+    left = iter(entries)
+    batches = list(iter(lambda: encode_entries(left, enough), b""))
+    decoded = [list(decode_entries(io.BytesIO(batch))) for batch in batches]
+    assert [entry for batch in decoded for entry in batch] == entries
+    assert all(len(batch) >= enough for batch in batches[:-1])
+    assert all(sum(encoded_size(*entry) for entry in batch[:-1]) < enough for batch in decoded)
 
 
 @given(st.binary(max_size=300))

@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import asyncio
 import gzip
+import io
+import os
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from types import SimpleNamespace
@@ -15,6 +17,7 @@ import pytest
 
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
+from holdfast.state.records import decode_entries
 from holdfast.storage.types import NoSpace
 
 
@@ -148,3 +151,32 @@ async def test_a_state_that_outgrows_the_memory_is_refused(restorer: Restorer, s
     with pytest.raises(NoSpace, match="needs more memory than this server may use; nothing was changed"):
         await restorer.restore(whole(data), True)
     assert snapshots.restored == 0
+
+
+async def in_pieces(data: bytes) -> AsyncIterator[bytes]:
+    for start in range(0, len(data), 70_001):
+        yield data[start : start + 70_001]
+
+
+async def test_the_batches_of_a_large_upload_are_spooled_in_order(
+    restorer: Restorer, snapshots: Gated, make_archive: Callable[..., bytes], tmp_path: Path
+) -> None:
+    entries = [(f"logical/{number:04}", os.urandom(5000)) for number in range(1200)]
+    asking = asyncio.create_task(restorer.restore(in_pieces(make_archive(entries)), True))
+    await reaches(restorer, "replicating")
+    (spooled,) = (tmp_path / "spool").iterdir()
+    assert list(decode_entries(io.BytesIO(spooled.read_bytes()))) == entries
+    snapshots.gate.set()
+    assert await asking == 99
+
+
+@pytest.mark.parametrize("position", [0, 500, 1000, 1199])
+async def test_a_bad_record_in_any_batch_is_reported(
+    restorer: Restorer, snapshots: Gated, make_archive: Callable[..., bytes], tmp_path: Path, position: int
+) -> None:
+    """The worker thread finds it while the next batch arrives."""
+    entries = [("" if number == position else f"logical/{number:04}", bytes(5000)) for number in range(1200)]
+    with pytest.raises(SnapshotError, match="has no key"):
+        await restorer.restore(in_pieces(make_archive(entries)), True)
+    assert snapshots.restored == 0
+    assert list((tmp_path / "spool").iterdir()) == []
