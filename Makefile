@@ -318,6 +318,7 @@ ifdef BASE
 	$(BIN)/python -m bench.compare $(BASE) --pairs $(PAIRS)
 else
 	$(BIN)/python -m bench
+	$(BIN)/python -m bench.playbooks
 	$(BIN)/python -m bench.raft_layer
 	$(BIN)/python -m bench.tokens
 	$(BIN)/python -m bench.scheduled_snapshots

@@ -20,11 +20,10 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from bench.bench import ROOT, LocalCluster, Server, certificate, lua, wrk
+from bench.bench import KEYS, ROOT, LocalCluster, Server, certificate, lua, wrk
 from bench.outages import KINDS, outage
 from bench.ratios import spread, table
 
-KEYS = 1000  # The number of secrets that are written before measuring.
 WORK = {
     f"kv2 {'write' if write else 'read'}, {connections} connection{'s' if connections > 1 else ''}": (
         connections,

@@ -9,9 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.integration.harness import LocalCluster, Server
+from bench.bench import ROOT, LocalCluster, Server
 
-ROOT = Path(__file__).parents[1]
 _PLACE = ROOT / ".state" / "bench" / "installed"
 
 
@@ -56,13 +55,22 @@ class ProgramCluster(LocalCluster):
         super().__init__(folder, tls)
         self.program = program
 
-    def add(self, node_id: str, data: Path | None = None) -> Server:
-        """Start and return a server. OpenBao and Vault need an existing data directory, and Vault needs `disable_mlock`."""
+    def configured(self, node_id: str, data: Path | None = None) -> Server:
+        """Return a server that is not started yet.
+
+        OpenBao and Vault need an existing data directory, and Vault needs `disable_mlock`.
+        """
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
         server.data.mkdir(mode=0o700, parents=True, exist_ok=True)
-        server.config.write_text(json.dumps({**json.loads(server.config.read_text()), "disable_mlock": True}))
+        settings = {"disable_mlock": True, "unsafe_allow_api_audit_creation": True}
+        server.config.write_text(json.dumps({**json.loads(server.config.read_text()), **settings}))
         server.program = [str(self.program)]
         server.environment = dict.fromkeys(("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"), "")  # Only tests set these.
         server.token = self.token
+        return server
+
+    def add(self, node_id: str, data: Path | None = None) -> Server:
+        """Start and return a server."""
+        server = self.configured(node_id, data)
         server.start()
         return server

@@ -259,7 +259,19 @@ def licences() -> bool:
 
 def plays() -> bool:
     return run(
-        sys.executable, "-m", "pytest", "-q", "-n", "2", "--dist", "loadfile", "-m", "gate", f"--ignore={SEQUENCES}", "tests/playbooks"
+        sys.executable,
+        "-m",
+        "pytest",
+        "-q",
+        "-n",
+        "2",
+        "--dist",
+        "loadfile",
+        "-m",
+        "gate",
+        f"--ignore={SEQUENCES}",
+        "tests/playbooks",
+        "tests/unit/test_benchmark.py",
     )
 
 

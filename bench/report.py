@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The results of the server's benchmark as Markdown tables, with each target and whether it is met."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from bench.results import AUDITED, LOAD, OTHER, OURS, SCALE, Results, Workload
+
+_MISSING = "-"
+
+
+def figure(value: float | None, unit: str = "") -> str:
+    """Format a measured value with about three significant digits."""
+    if value is None:
+        return _MISSING
+    return f"{value:,.{0 if value >= 50 else 1 if value >= 10 else 2}f} {unit}".strip()
+
+
+def _verdict(value: float | None, target: float, at_least: bool = False, unit: str = "") -> list[str]:
+    """Return the cells for a target and for whether `value` meets it."""
+    met = _MISSING if value is None else "yes" if (value >= target if at_least else value <= target) else "no"
+    return [f"{'at least' if at_least else 'at most'} {target:g} {unit}".strip(), met]
+
+
+def _table(heading: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
+    lines = [f"| {' | '.join(cells)} |" for cells in (heading, *rows)]
+    return [lines[0], "|---" * len(heading) + "|", *lines[1:], ""]
+
+
+def _rates(results: Results, workloads: Sequence[Workload]) -> list[str]:
+    heading = ["Requests per second", OURS, results.other, "Ratio", "Ratio of processor time"]
+    rows = []
+    for work in workloads:
+        ratio = results.ratio(work.name)
+        rates = [figure(results.median(work.name, side)) for side in (OURS, OTHER)]
+        verdict = _verdict(ratio, work.target, at_least=True) if work.target else []
+        rows.append([work.name, *rates, figure(ratio), figure(results.ratio(f"{work.name}, µs")), *verdict])
+    return _table([*heading, "Target", "Met"] if workloads[0].target else heading, rows)
+
+
+def _operations(results: Results) -> list[str]:
+    def sides(measure: str, unit: str) -> list[str]:
+        return [
+            *(figure(results.median(measure, side), unit) for side in (OURS, OTHER)),
+            figure(results.ratio(measure)),
+        ]
+
+    failover = _verdict(results.median("failover", OURS), 0.4, unit="s")
+    rows = [
+        ["`kill -9` of the leader until a write succeeds", *sides("failover", "s"), *failover],
+        ["Start until it listens", *sides("start", "s"), *_verdict(results.ratio("start"), 2)],
+        ["Resident memory, idle", *sides("idle memory", "MiB"), *_verdict(results.ratio("idle memory"), 0.5)],
+    ]
+    return _table(["Measure", OURS, results.other, "Ratio", "Target", "Met"], rows)
+
+
+def _snapshots(results: Results) -> list[str]:
+    def times(measure: str, side: str) -> float | None:
+        took, copying = results.median(measure, side), results.median("cp and sha256sum", side)
+        return took / copying if took and copying else None
+
+    def both(measure: str, unit: str) -> list[str]:
+        return [figure(results.median(measure, side), unit) for side in (OURS, OTHER)]
+
+    rows = [["Size of the file", *both("snapshot MB", "MB"), "", ""]]
+    rows.append(["`cp` plus `sha256sum`", *both("cp and sha256sum", "s"), "", ""])
+    for title, measure, target in (("Save", "snapshot save", 1.15), ("Restore until visible", "snapshot restore", 2)):
+        cells = [figure(times(measure, side), "×") for side in (OURS, OTHER)]
+        verdict = _verdict(times(measure, OURS), target, unit="×")
+        rows.append([f"{title}, relative to `cp` plus `sha256sum`", *cells, *verdict])
+    used = both("snapshot restore, processor seconds", "s")
+    rows.append(["Processor time of all three servers for a restore", *used, "", ""])
+    return _table(["Snapshot", OURS, results.other, "Target", "Met"], rows)
+
+
+def _scale(results: Results) -> list[str]:
+    sizes = results.sizes()
+    rows = [
+        [title, *(figure(results.median(measure, str(size)), unit) for size in sizes)]
+        for measure, (title, unit) in SCALE.items()
+    ]
+    return _table(["Secrets", *(f"{size:,}" for size in sizes)], rows) if sizes else []
+
+
+def markdown(results: Results) -> str:
+    """Return all tables, followed by where each part's figures come from and what failed."""
+    lines = [*_rates(results, LOAD), *_rates(results, AUDITED), *_operations(results), *_snapshots(results)]
+    lines += _scale(results)
+    for about in dict.fromkeys(part.about for part in results.parts.values()):
+        lines.append(f"{', '.join(name for name, part in results.parts.items() if part.about == about)}: {about}")
+    lines += [f"FAILED {name}: {error}" for name, part in results.parts.items() for error in part.errors]
+    return "\n".join(lines)
