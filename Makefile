@@ -160,10 +160,6 @@ test: venv ## Run the linters, type checks and fast tests (under 10 minutes, no 
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
 	@$(PARTS) --jobs=2 test-node-slow docs test-released test-sanity test-roles test-live test-collection-slow test-hosts
 
-# These run many playbooks, and save a quarter of their time by compiling each Ansible module only once.
-test-collection-slow test-live test-roles: export PYTHONPATH := $(CURDIR)/tools/bytecode_cache$(PYTHONPATH:%=:%)
-test-collection-slow test-live test-roles: export HOLDFAST_BYTECODE_CACHE := $(CURDIR)/.state/bytecode
-
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`
 	@$(PARTS) test test-slow

@@ -25,7 +25,7 @@ from ansible.module_utils.common import json as ansible_json
 from ansible.plugins.action import ActionBase
 from ansible.release import __version__
 from ansible.utils import unsafe_proxy
-from ansible.vars.clean import remove_internal_keys
+from ansible.vars import clean
 
 Values = t.Dict[str, t.Any]
 
@@ -66,7 +66,7 @@ def _execute_module(
     **_transfer_options: t.Any,
 ) -> Values:
     """Run a module in a fork and return its result. This replaces `ActionBase._execute_module`."""
-    name = module_name or action._task.resolved_action or action._task.action
+    name = module_name or f"holdfast.raft.{action._task.action.rpartition('.')[2]}"
     arguments = dict(action._task.args if module_args is None else module_args)
     action._update_module_args(name, arguments, task_vars or {}, ignore_unknown_opts=ignore_unknown_opts)
     environment: Values = {}
@@ -126,7 +126,7 @@ def _decode(action: ActionBase, process: Values) -> Values:
     if not isinstance(result, dict):  # ansible-core 2.21 and later
         result.remove_internal_keys()
         return t.cast(Values, result.as_result_dict(for_round_trip=True))
-    remove_internal_keys(result)
+    clean.remove_internal_keys(result)
     return t.cast(Values, result if TYPED_RESULTS else unsafe_proxy.wrap_var(result))
 
 

@@ -7,8 +7,10 @@ import contextlib
 import json
 import os
 import re
+import signal
 import subprocess
 import threading
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -490,6 +492,20 @@ def test_a_server_that_missed_a_compaction_catches_up_by_snapshot(make_cluster: 
     wait_for(late_leads, "the late server leads", 60)
     read_all(late, ["early", *(f"c{n}" for n in range(150))])
     assert_same_states(cluster)
+
+
+def test_a_stopping_leader_does_not_wait_for_servers_that_are_gone(make_cluster: Make) -> None:
+    cluster = make_cluster(3)
+    leader = cluster.leader()
+    others = [server.process for server in cluster.servers.values() if server is not leader]
+    for process in others:
+        process.send_signal(signal.SIGSTOP)  # They still count as successors, but cannot take over.
+    leader.process.terminate()
+    time.sleep(0.1)
+    for process in others:
+        process.kill()
+    assert leader.process.wait(60) == 0
+    assert "TimeoutError" not in leader.log.read_text()
 
 
 def test_sigterm_of_the_leader_hands_over(make_cluster: Make) -> None:

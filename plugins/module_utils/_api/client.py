@@ -50,6 +50,7 @@ class Settings:
     - `timeout`: seconds to wait for a connection, and between two packets.
     - `given`: the API addresses that the user supplied. All others were reported by servers.
     - `deadline`: the monotonic time until which rate-limited requests are retried.
+    - `sessions`: the open connections, which copies of these settings share. Each new one would cost two round trips.
     """
 
     token: str | None = dataclasses.field(default=None, repr=False)
@@ -64,6 +65,13 @@ class Settings:
     use_proxy: bool = False
     given: tuple[str, ...] = ()
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
+    sessions: dict[tuple[object, ...], t.Any] = dataclasses.field(default_factory=dict, compare=False, repr=False)
+
+    def session(self, url: str) -> t.Any:
+        """Return the requests session for `url`. Settings share one only if they verify and identify in the same way."""
+        files = (self.ca_cert, self.ca_path, self.client_cert, self.client_key)
+        key = (url, *files, self.tls_server_name, self.validate_certs, self.use_proxy)
+        return self.sessions.get(key) or self.sessions.setdefault(key, _session(self))
 
     def refuses(self, url: str) -> bool:
         """Return whether tokens and keys must not be sent to `url`, because it uses plain HTTP.
@@ -126,7 +134,7 @@ class Client:
         check_address(url)
         self.url = url.rstrip("/")
         self.settings = settings
-        self._session = _session(settings)
+        self._session = settings.session(self.url)
 
     def get(self, path: str, ok: t.Sequence[int] = (200,)) -> Response:
         return self._json("GET", path, None, ok)

@@ -175,7 +175,6 @@ class Cluster:
             raise RaftError("no API address given; set the option url or the environment variable VAULT_ADDR or BAO_ADDR")
         self.urls = [url.rstrip("/") for url in urls]
         self.settings = settings
-        self._clients: dict[str, Client] = {}  # one persistent connection per server
         self._leader: _Leader | None = None
         self._patience = patience
         self.failed: dict[str, str] = {}  # addresses that the leader search does not try, with the error that they have just given
@@ -215,13 +214,13 @@ class Cluster:
     def _ask_for_leader(self, url: str) -> _Leader | str:
         """Return the leader found through `url`, or a string that explains why none was found."""
         try:
-            client = self._client(url)
+            client = Client(url, self.settings)
             named, leads = self._leader_of(client)
             address = named
             if named and not leads and self.settings.refuses(named):
                 return _Leader(client, named, direct=False)
             if named and not leads:
-                client = self._client(named)
+                client = Client(named, self.settings)
                 try:
                     address, leads = self._leader_of(client)
                 except Unreachable as exc:
@@ -277,9 +276,6 @@ class Cluster:
         view = dataclasses.replace(parse_view(configuration, health, addresses), unread=unread, unlisted=unlisted)
         self._learn(server.api_address for server in view.servers)
         return view
-
-    def _client(self, url: str) -> Client:
-        return self._clients.get(url) or self._clients.setdefault(url, Client(url, self.settings))
 
     def _learn(self, urls: t.Iterable[str]) -> None:
         found = [url.rstrip("/") for url in urls if url and not self.settings.refuses(url)]

@@ -100,6 +100,7 @@ class PlanResult(t.TypedDict, total=False):
     asked: list[str]  # API addresses
     first: str
     joining: list[str]
+    joins_at_once: bool
     voters: list[str]  # node IDs
     new_cluster: Options
     join_keys: Options  # shares_file and shares_command, which are empty if the key holders unseal

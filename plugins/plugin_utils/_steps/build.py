@@ -11,7 +11,7 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
@@ -260,6 +260,7 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
         "asked": asked,
         "first": first,
         "joining": joining,
+        "joins_at_once": _joins_at_once(plan, api),
         "voters": [member.node_id for host, member in here.items() if reads and host not in left and not member.non_voter],
         "new_cluster": new_cluster(plan),
         "join_keys": {
@@ -268,6 +269,14 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
         },
         "unseal_ignores": ["uninitialized", "unreachable"] if plan.check_mode else ["uninitialized"],
     }
+
+
+def _joins_at_once(plan: Plan, api: Options) -> bool:
+    """Return whether servers may join in parallel.
+
+    Only holdfast is known to queue joins. A command that supplies keys or the token may ask its user, so it runs for one server at a time.
+    """
+    return _servers(plan) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
 
 
 def key_holder_steps(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:

@@ -200,3 +200,12 @@ def test_a_response_that_is_not_json_is_an_error(lab: Lab) -> None:
     client = Client(lab.nodes["n1"].url, settings(lab, token=cluster.token))
     with pytest.raises(ApiError, match="not a JSON object"):
         client.get("sys/storage/raft/snapshot")
+
+
+def test_clients_share_a_connection_only_if_they_verify_alike(lab: Lab) -> None:
+    url, trusting = lab.node("n1").url, settings(lab)
+    assert Client(url, trusting).get("sys/seal-status").status == 200
+    assert dataclasses.replace(trusting, timeout=1, token="other").session(url) is trusting.session(url)
+    for stricter in ({"ca_cert": None}, {"tls_server_name": "other.example"}):
+        with pytest.raises(Untrusted):
+            Client(url, dataclasses.replace(trusting, **stricter)).get("sys/seal-status")

@@ -57,6 +57,20 @@ def test_joining_servers_are_selected(
     assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
 
 
+@pytest.mark.parametrize(
+    ("server", "given", "at_once"),
+    [
+        ("holdfast", {}, True),
+        ("Vault 2.0.1", {}, False),
+        ("holdfast", {"holdfast_shares_command": ["pass", "keys"]}, False),
+        ("holdfast", {"holdfast_token_command": ["pass", "token"]}, False),
+    ],
+)
+def test_only_holdfast_servers_join_in_parallel(server: str, given: dict[str, t.Any], at_once: bool) -> None:
+    planned = plan(_holdfast_node_seen={"server": server}, **given)
+    assert build.build(planned, Servers(raft_preflight=JUDGED), {})["joins_at_once"] is at_once
+
+
 def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     judged = {**JUDGED, "initialized": False}
     assert build.build(plan(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")

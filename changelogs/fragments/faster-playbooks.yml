@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+minor_changes:
+  - playbooks - tasks on the controller no longer start a Python process, connections are reused, and holdfast servers join in parallel.
+  - server - a leader no longer waits 3 seconds for a successor when the other servers are stopping too.

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that a module in a fork of the worker behaves like one that Ansible runs in its own process."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+import pytest
+from local_cluster import ROOT, collections_path
+
+pytestmark = pytest.mark.slow
+
+SECRET = "s.never-show-this-token"
+UNREACHABLE = {"url": ["https://127.0.0.1:1"], "token": SECRET}
+
+
+def command(script: str) -> dict:
+    return {"holdfast.raft.on_controller": {"command": {"argv": ["sh", "-c", script]}}}
+
+
+TASKS = {
+    "environment": {**command("echo $GREETING; pwd"), "environment": {"GREETING": "hello"}},
+    "template": command(r"printf '\173\173 6 * 7 }}'"),
+    "failure": command("echo no >&2; exit 3"),
+    "check_mode": {**command("touch made"), "check_mode": True},
+    "copy": {"holdfast.raft.on_controller": {"copy": {"content": "text", "dest": "{{ playbook_dir }}/file", "mode": "0600"}}},
+    "warning": {"holdfast.raft.on_controller": {"file": {"path": "link", "src": "missing", "state": "link", "force": True}}},
+    "bad_option": {"holdfast.raft.raft_info": {"timeout": SECRET}},
+    "no_server": {"holdfast.raft.raft_step_down": {"node_ids": ["n1"], "wait_timeout": 0}},
+    "process": command("cat /proc/$PPID/cmdline"),
+}
+FIELDS = ("changed", "failed", "skipped", "rc", "stdout", "stderr", "msg", "mode", "warnings")
+
+
+def results(place: pathlib.Path, **environment: str) -> tuple[dict, str]:
+    """Run the tasks in an empty `place`, and return their results and the playbook's output."""
+    for name in ("file", "link"):
+        (place / name).unlink(missing_ok=True)
+    tasks = [{**task, "register": f"r_{name}", "ignore_errors": True} for name, task in TASKS.items()]
+    every = ", ".join(f"'{name}': r_{name}" for name in TASKS)
+    tasks.append({"ansible.builtin.copy": {"content": f"{{{{ {{{every}}} | to_json }}}}", "dest": str(place / "results.json")}})
+    play = {"hosts": "localhost", "gather_facts": False, "vars": {"holdfast_api": UNREACHABLE}, "tasks": tasks}
+    (place / "play.yml").write_text(json.dumps([play]))
+    own = {
+        "ANSIBLE_HOME": str(place / "home"),
+        "ANSIBLE_REMOTE_TMP": str(place / "tmp"),
+        "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
+    }
+    program = pathlib.Path(sys.executable).parent / "ansible-playbook"
+    done = subprocess.run(
+        [program, "-v", "-i", ",", place / "play.yml"],
+        env={**os.environ, **own, **environment},
+        cwd=ROOT,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    found = json.loads((place / "results.json").read_text())
+    return {name: {field: result.get(field) for field in FIELDS} for name, result in found.items()}, done.stdout + done.stderr
+
+
+def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
+    forked, output = results(tmp_path)
+    packed, _output = results(tmp_path, ANSIBLE_KEEP_REMOTE_FILES="1")
+    assert "ansible-playbook" in forked.pop("process")["stdout"]
+    assert "AnsiballZ" in packed.pop("process")["stdout"]
+    assert forked == packed
+    assert forked["environment"]["stdout"] == f"hello\n{tmp_path}"
+    assert forked["template"]["stdout"] == "{{ 6 * 7 }}"
+    assert (forked["failure"]["rc"], forked["copy"]["mode"]) == (3, "0600")
+    assert forked["warning"]["warnings"]
+    assert "no leader found" in forked["no_server"]["msg"]
+    assert not (tmp_path / "made").exists()
+    assert SECRET not in json.dumps(forked)
+    assert SECRET not in "".join(line for line in output.splitlines() if "play.yml" not in line and '"hosts"' not in line)
