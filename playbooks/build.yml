@@ -12,7 +12,7 @@
     _hf_playbook: build
 
 - name: Install and start the servers
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='installing') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true

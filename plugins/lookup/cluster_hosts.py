@@ -58,10 +58,10 @@ import pathlib
 import re
 import typing as t
 
-import yaml
 from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.inventory.manager import InventoryManager, split_host_pattern
+from ansible.module_utils.common.yaml import yaml_load
 from ansible.plugins.lookup import LookupBase
 from ansible.release import __version__
 
@@ -114,7 +114,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
         Raises AnsibleLookupError if ansible-core is too old or, except during a syntax check, if the pattern would match no host.
         """
-        if fault := outdated(__version__, yaml.safe_load(RUNTIME.read_text())["requires_ansible"]):
+        if fault := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
             raise AnsibleLookupError(fault)
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import typing as t
 
@@ -77,7 +78,9 @@ def is_controller(action: ActionBase, values: Values) -> bool:
     """Return whether the task's host is the controller itself, with the same Python and the same user."""
     if action._connection.transport.rpartition(".")[2] != "local" or action._connection.become or action._task.delegate_to:
         return False
-    return bool(Templated(values, action._templar.template).get("ansible_python_interpreter") == sys.executable)
+    python = str(Templated(values, action._templar.template).get("ansible_python_interpreter") or "")
+    # The directory decides the virtual environment, in which python and python3 are the same.
+    return os.path.dirname(python) == os.path.dirname(sys.executable) and os.path.realpath(python) == os.path.realpath(sys.executable)
 
 
 def run_module(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:

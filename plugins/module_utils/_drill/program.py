@@ -57,8 +57,8 @@ def product(module: AnsibleModule, program: str) -> tuple[Product, str]:
 
 def places(module: AnsibleModule, program: str, *pythons: str) -> list[str]:
     """Return the files and directories that `program` and the interpreters `pythons` need, besides the system's libraries."""
-    with open(program, "rb") as stream:  # pip writes a long interpreter path on the second line.
-        script = re.match(rb"#!(?:/bin/sh\n'''exec' \"?)?(/[^\"\n]*/python[\d.]*)", stream.read(4096))
+    with open(program, "rb") as stream:  # A long interpreter path is on the second line.
+        script = re.match(rb"#!(?:/bin/sh\n'''exec' [\"']?)?(/[^\"\n]*/python[\d.]*)", stream.read(4096))
     found = [program]
     for python in dict.fromkeys([*pythons, *([os.fsdecode(script[1])] if script else [])]):
         status, output, _error = module.run_command([python, "-I", "-c", PLACES_SCRIPT])

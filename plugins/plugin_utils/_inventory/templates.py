@@ -14,8 +14,8 @@ import pathlib
 import re
 import typing as t
 
-import yaml
 from ansible.errors import AnsibleError, AnsibleUndefinedVariable
+from ansible.module_utils.common.yaml import yaml_load
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
@@ -54,4 +54,4 @@ def _reason(error: AnsibleError) -> str:
 @functools.lru_cache(maxsize=None)
 def role_defaults() -> dict[str, t.Any]:
     """Return the defaults of the role holdfast_node, not yet templated."""
-    return dict(yaml.safe_load(DEFAULTS.read_text(encoding="utf-8")))
+    return dict(yaml_load(DEFAULTS.read_text(encoding="utf-8")))

@@ -101,6 +101,7 @@ class PlanResult(t.TypedDict, total=False):
     first: str
     joining: list[str]
     joins_at_once: bool
+    installing: list[str]  # the wanted hosts on which something may have to change
     voters: list[str]  # node IDs
     new_cluster: Options
     join_keys: Options  # shares_file and shares_command, which are empty if the key holders unseal

@@ -40,6 +40,7 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "fresh": [*found["fresh"], *stuck],
         "restarting": [host for host in found["restarting"] if host not in stuck],
         **_membership(plan, found),
+        "installing": [host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)],
         "pki": pki,
         "certificates_due": found["certificates_due"],
         "seal_key_due": seal_key_due,
@@ -47,6 +48,12 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "serves": _will_serve(plan, found),
         "configures": _configures(plan, found),
     }
+
+
+def _is_up_to_date(plan: Plan, host: str) -> bool:
+    """Return whether the inspection found the host's server running, with nothing to change."""
+    seen = plan.hostvars[host].get("_holdfast_node_seen") or {}
+    return bool(seen.get("running")) and not (seen.get("planned") or seen.get("restart"))
 
 
 def _will_serve(plan: Plan, found: ModuleResult) -> bool:

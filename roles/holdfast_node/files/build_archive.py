@@ -77,9 +77,8 @@ def build(targets: list[str], cache: pathlib.Path, source: pathlib.Path, check: 
         collect(lock, targets, source, wheels)
         if not list(wheels.glob("holdfast-*.whl")):
             raise Failed("the node's own wheel is not among those that were built")
-        pip = next(wheels.glob("pip-*.whl"))
         partial = pathlib.Path(work) / "archive.tar"
-        pack(partial, wheels, pip, about)
+        pack(partial, wheels, about)
         os.replace(partial, path)
     return {"path": str(path), **about, "changed": True}
 
@@ -191,9 +190,13 @@ def bundled_wheels(lock: str, source: pathlib.Path) -> list[pathlib.Path]:
 
 def source_files(source: pathlib.Path) -> dict[str, bytes]:
     """Return the files of the server's package, by their names in its wheel."""
-    package = source / "src" / "holdfast"
-    files = [file for file in package.rglob("*") if file.is_file() and "__pycache__" not in file.relative_to(package).parts]
-    return {file.relative_to(package.parent).as_posix(): file.read_bytes() for file in files}
+    found, start = {}, len(os.path.join(source, "src", ""))
+    for directory, below, names in os.walk(source / "src" / "holdfast"):  # This runs for every host, and pathlib is four times slower.
+        below[:] = [name for name in below if name != "__pycache__"]
+        for name in names:
+            with open(f"{directory}/{name}", "rb", buffering=0) as file:
+                found[f"{directory[start:]}/{name}"] = file.read()
+    return found
 
 
 def wheel_files(path: pathlib.Path) -> dict[str, bytes]:
@@ -220,9 +223,9 @@ def own_version(source: pathlib.Path) -> str:
     return found[1]
 
 
-def pack(path: pathlib.Path, wheels: pathlib.Path, pip_wheel: pathlib.Path, about: dict[str, object]) -> None:
+def pack(path: pathlib.Path, wheels: pathlib.Path, about: dict[str, object]) -> None:
     """Write an uncompressed tar in a fixed order, with a lock file for exactly the wheels in it."""
-    inside = sorted(file for file in wheels.iterdir() if file != pip_wheel)
+    inside = sorted(wheels.iterdir())
     pinned: dict[str, list[str]] = {}
     for file in inside:
         name, version = file.name.split("-")[:2]
@@ -233,8 +236,8 @@ def pack(path: pathlib.Path, wheels: pathlib.Path, pip_wheel: pathlib.Path, abou
             add(tar, name, (HERE / name).read_bytes())
         add(tar, "requirements.lock", lock.encode())
         add(tar, ABOUT, json.dumps(about).encode())
-        for file in (pip_wheel, *inside):
-            add(tar, file.name if file == pip_wheel else f"wheels/{file.name}", file.read_bytes())
+        for file in inside:
+            add(tar, f"wheels/{file.name}", file.read_bytes())
 
 
 def add(tar: tarfile.TarFile, name: str, content: bytes) -> None:

@@ -11,11 +11,13 @@ running from. It prints one JSON object.
 from __future__ import annotations
 
 import argparse
-import compileall
 import fcntl
+import hashlib
 import json
 import os
 import pathlib
+import platform
+import shlex
 import shutil
 import subprocess
 import sys
@@ -23,10 +25,11 @@ import sysconfig
 import tarfile
 import tempfile
 import venv
+import zipfile
 
 MARK = ".complete"
 LEAST = (3, 11)
-MOST_COMPILERS = 4
+LONGEST_INTERPRETER = 124  # bytes that older kernels accept after #!
 
 
 class Failed(Exception):
@@ -98,22 +101,62 @@ def fill(target: pathlib.Path, prefix: pathlib.Path, archive: pathlib.Path | Non
 
 
 def populate(target: pathlib.Path, source: pathlib.Path) -> None:
-    """Create an environment without pip, and install the wheels by running pip directly from its own wheel."""
+    """Create an environment, and unpack the wheels for this machine into it. Starting pip would take longer than all of this."""
+    if not (source / "requirements.lock").exists():
+        raise Failed(f"{source} holds no requirements.lock: this is no archive of the node")
+    wheels = [choose(line, source / "wheels") for line in (source / "requirements.lock").read_text().splitlines()]
     venv.EnvBuilder(with_pip=False, symlinks=True).create(target)
-    pip = next(source.glob("pip-*.whl"), None)
-    if pip is None:
-        raise Failed(f"{source} holds no wheel of pip: this is no archive of the node")
-    command = [str(target / "bin" / "python"), "-I", f"{pip}/pip", "--isolated", "--disable-pip-version-check", "install"]
-    command += ["--quiet", "--no-index", "--no-cache-dir", "--no-deps", "--no-compile", "--only-binary=:all:", "--require-hashes"]
-    command += ["--find-links", str(source / "wheels"), "-r", str(source / "requirements.lock")]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    if done.returncode:
-        reason = done.stderr.strip().splitlines()
-        raise Failed(f"pip could not install the wheels: {reason[-1] if reason else done.returncode}")
-    # The server's account cannot write bytecode. pip would compile on one core only.
-    compileall.compile_dir(target / "lib", quiet=2, workers=min(os.cpu_count() or 1, MOST_COMPILERS))
+    packages = next(target.glob("lib/*/site-packages"))
+    for wheel in wheels:
+        with zipfile.ZipFile(wheel) as content:
+            content.extractall(packages)  # nosec: zipfile keeps every name below the directory
+    # The server's account cannot write bytecode. The server is about half of the source, so it gets its own process.
+    compiling = [sys.executable, "-I", "-m", "compileall", "-qq"]
+    with subprocess.Popen([*compiling, str(packages / "holdfast")]):
+        subprocess.run([*compiling, *(str(path) for path in packages.iterdir() if path.name != "holdfast")], check=False)
+    program = target / "bin" / "holdfast"
+    program.write_text(launcher(str(target / "bin" / "python")))
+    program.chmod(0o755)
     (target / "libexec").mkdir()
     shutil.copy(source / "supervise.py", target / "libexec" / "supervise.py")
+
+
+def choose(requirement: str, wheels: pathlib.Path) -> pathlib.Path:
+    """Return the wheel that this machine can use for a line of the archive's lock file, after checking its hash."""
+    pinned, *hashes = requirement.split()
+    library, version = platform.libc_ver()
+    glibc = int(version.split(".")[1]) if library == "glibc" else None
+    here = (sys.version_info.minor, platform.machine(), glibc)
+    usable = [wheel for wheel in sorted(wheels.glob(f"{pinned.replace('==', '-')}-*.whl")) if fits(wheel.name, *here)]
+    if not usable:
+        raise Failed(
+            f"the archive has no wheel of {pinned} for Python 3.{here[0]} on {here[1]} with {f'glibc {version}' if glibc else 'musl'}: "
+            "add that platform to TARGETS of `make dist`, or set holdfast_node_archive to auto"
+        )
+    if f"--hash=sha256:{hashlib.sha256(usable[0].read_bytes()).hexdigest()}" not in hashes:
+        raise Failed(f"{usable[0].name} in the archive is damaged: build or copy the archive again")
+    return usable[0]
+
+
+def fits(name: str, minor: int, machine: str, glibc: int | None) -> bool:
+    """Return whether the wheel `name` works with CPython 3.`minor` on `machine`, with glibc 2.`glibc` or, if that is None, with musl."""
+    pythons, abis, platforms = (set(tags.split(".")) for tags in name.removesuffix(".whl").split("-")[-3:])
+    older = range(minor + 1) if "abi3" in abis else [minor]
+    systems = ["musllinux_1_1", "musllinux_1_2"]
+    if glibc is not None:
+        systems = ["manylinux1", "manylinux2010", "manylinux2014", *(f"manylinux_2_{least}" for least in range(glibc + 1))]
+    return bool(
+        pythons & {"py3", *(f"cp3{number}" for number in older)}
+        and abis & {"none", "abi3", f"cp3{minor}"}
+        and platforms & {"any", *(f"{system}_{machine}" for system in ("linux", *systems))}
+    )
+
+
+def launcher(python: str) -> str:
+    """Return the script bin/holdfast. The kernel accepts no long interpreter path and none with spaces, so a shell starts those."""
+    simple = len(os.fsencode(python)) <= LONGEST_INTERPRETER and shlex.quote(python) == python
+    start = f"#!{python}" if simple else f"#!/bin/sh\n'''exec' {shlex.quote(python)} \"$0\" \"$@\"\n' '''"
+    return f"{start}\nimport sys\nfrom holdfast.__main__ import main\nif __name__ == '__main__':\n    sys.exit(main())\n"
 
 
 def main() -> None:

@@ -47,7 +47,7 @@ def test_platforms_of_a_target(builder: types.ModuleType) -> None:
 
 
 def fill(lock: str, targets: list[str], source: pathlib.Path, wheels: pathlib.Path) -> None:
-    for name in ("pip-26.2-py3-none-any.whl", "holdfast-2-py3-none-any.whl", "a-1-cp311-x.whl", "a-1-cp312-x.whl"):
+    for name in ("holdfast-2-py3-none-any.whl", "a-1-cp311-x.whl", "a-1-cp312-x.whl"):
         (wheels / name).write_bytes(name.encode())
 
 
@@ -62,8 +62,8 @@ def test_the_archive_has_the_installer_lock_and_wheels(builder: types.ModuleType
     with tarfile.open(built["path"]) as tar:
         names = tar.getnames()
         lock = tar.extractfile("requirements.lock").read().decode()  # type: ignore[union-attr]
-    assert names[:5] == ["install.py", "supervise.py", "requirements.lock", "archive.json", "pip-26.2-py3-none-any.whl"]
-    assert sorted(names[5:]) == ["wheels/a-1-cp311-x.whl", "wheels/a-1-cp312-x.whl", "wheels/holdfast-2-py3-none-any.whl"]
+    assert names[:4] == ["install.py", "supervise.py", "requirements.lock", "archive.json"]
+    assert sorted(names[4:]) == ["wheels/a-1-cp311-x.whl", "wheels/a-1-cp312-x.whl", "wheels/holdfast-2-py3-none-any.whl"]
     digest = hashlib.sha256(b"a-1-cp312-x.whl").hexdigest()
     assert re.search(rf"(?m)^a==1 --hash=sha256:\w+ --hash=sha256:{digest}$|^a==1 --hash=sha256:{digest} ", lock)
     content = pathlib.Path(built["path"]).read_bytes()
@@ -126,7 +126,6 @@ def test_locks_with_extras_have_no_duplicate_packages(builder: types.ModuleType)
     assert {"dnspython", "zeroconf", "ifaddr"} <= set(names)
     everything = re.findall(r"(?m)^([A-Za-z0-9_.-]+)==", builder.locked([path.stem for path in (FILES / "extras").glob("*.lock")]))
     assert len(everything) == len(set(everything)), "two extras want different versions of one package: run make lock"
-    assert set(re.findall(r"(?m)^pip==.*", both)) == set(re.findall(r"(?m)^pip==.*", base))
 
 
 def test_another_target_is_another_archive_of_the_same_version(
@@ -146,7 +145,6 @@ def test_the_lock_pins_the_servers_dependencies() -> None:
     assert wanted is not None
     for name, version in re.findall(r'"([A-Za-z0-9_.-]+)==([^"]+)"', wanted[1]):
         assert pinned.get(name) == version, f"{name}: run make lock"
-    assert "pip" in pinned
     assert not re.search(r"(?m)^(?!#)(?!\s+--hash=sha256:[0-9a-f]{64}( \\)?$)(?![\w-]+==\S+ \\$).+$", lock)
 
 
@@ -161,6 +159,48 @@ def test_a_host_without_the_wheels_is_left_as_it_was(tmp_path: pathlib.Path) -> 
     assert not (tmp_path / "opt" / "current").exists()
     checked = subprocess.run([*command[:5], "--check"], capture_output=True, text=True, check=True)
     assert json.loads(checked.stdout)["changed"] is True
+
+
+@pytest.mark.parametrize(
+    ("tags", "glibc", "usable"),
+    [
+        ("py3-none-any", 36, True),
+        ("py2.py3-none-any", None, True),
+        ("cp312-cp312-manylinux2014_x86_64.manylinux_2_17_x86_64", 36, True),
+        ("cp312-cp312-manylinux_2_38_x86_64", 36, False),
+        ("cp312-cp312-manylinux_2_28_aarch64", 36, False),
+        ("cp312-cp312-manylinux_2_28_x86_64", None, False),
+        ("cp312-cp312-musllinux_1_2_x86_64", None, True),
+        ("cp312-cp312-musllinux_1_2_x86_64", 36, False),
+        ("cp311-cp311-manylinux_2_28_x86_64", 36, False),
+        ("cp39-abi3-manylinux_2_28_x86_64", 28, True),
+        ("cp313-abi3-manylinux_2_28_x86_64", 36, False),
+        ("cp312-cp312-linux_x86_64", 36, True),
+    ],
+)
+def test_the_wheel_for_this_machine_is_recognised(tags: str, glibc: int | None, usable: bool) -> None:
+    assert load("install").fits(f"a-1-{tags}.whl", 12, "x86_64", glibc) is usable
+
+
+@pytest.mark.parametrize("place", ["opt", "with space", "long" * 40])
+def test_the_installed_program_starts_and_a_bad_wheel_is_refused(builder: types.ModuleType, tmp_path: pathlib.Path, place: str) -> None:
+    install, wheels, archive = load("install"), tmp_path / "wheels", tmp_path / "archive.tar"
+    wheels.mkdir()
+    wheel = wheels / "holdfast-1-py3-none-any.whl"
+    with zipfile.ZipFile(wheel, "w") as content:
+        content.writestr("holdfast/__main__.py", "import sys\ndef main(): print(sys.argv[1:])")
+    (wheels / "holdfast-1-cp27-cp27m-win32.whl").touch()
+    builder.pack(archive, wheels, {})
+    assert install.install(tmp_path / place, "1", archive, False)
+    assert subprocess.check_output([tmp_path / place / "current" / "bin" / "holdfast", "a b"], text=True) == "['a b']\n"
+    assert list((tmp_path / place / "current").glob("lib/*/site-packages/holdfast/__pycache__/__main__*"))
+    archive.write_bytes(archive.read_bytes().replace(b"print(sys", b"PRINT(sys"))
+    with pytest.raises(install.Failed, match="is damaged"):
+        install.install(tmp_path / place, "2", archive, False)
+    wheel.unlink()
+    builder.pack(archive, wheels, {})
+    with pytest.raises(install.Failed, match="has no wheel of holdfast==1 for Python 3"):
+        install.install(tmp_path / place, "2", archive, False)
 
 
 def test_old_versions_are_removed_except_the_last_and_those_in_use(tmp_path: pathlib.Path) -> None:

@@ -67,8 +67,24 @@ def test_joining_servers_are_selected(
     ],
 )
 def test_only_holdfast_servers_join_in_parallel(server: str, given: dict[str, t.Any], at_once: bool) -> None:
-    planned = plan(_holdfast_node_seen={"server": server}, **given)
+    planned = plan(hosts={"n1": {"_holdfast_node_seen": {"server": server}}}, **given)
     assert build.build(planned, Servers(raft_preflight=JUDGED), {})["joins_at_once"] is at_once
+
+
+@pytest.mark.parametrize(
+    ("seen", "certificates_due", "installs"),
+    [
+        ({"running": True, "planned": [], "restart": False}, False, False),
+        ({"running": True, "planned": [], "restart": False}, True, True),
+        ({"running": True, "planned": ["reload"], "restart": False}, False, True),
+        ({"running": True, "planned": [], "restart": True}, False, True),
+        ({"running": False, "planned": [], "restart": False}, False, True),
+    ],
+)
+def test_a_host_that_is_up_to_date_is_not_visited_again(seen: ModuleResult, certificates_due: bool, installs: bool) -> None:
+    servers = Servers(raft_preflight={**JUDGED, "certificates_due": certificates_due})
+    found = build.build(plan(hosts={"n1": {"_holdfast_node_seen": seen}}), servers, {})
+    assert ("n1" in found["installing"]) is installs
 
 
 def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
