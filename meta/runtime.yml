@@ -6,6 +6,8 @@ action_groups:
     - acl_policy
     - api_objects
     - audit_devices
+    - migration_convert
+    - migration_target
     - raft_autopilot
     - raft_bootstrap
     - raft_dump
@@ -30,6 +32,10 @@ plugin_routing:
     api_objects:
       action_plugin: holdfast.raft.raft_info
     audit_devices:
+      action_plugin: holdfast.raft.raft_info
+    migration_convert:
+      action_plugin: holdfast.raft.raft_info
+    migration_target:
       action_plugin: holdfast.raft.raft_info
     raft_autopilot:
       action_plugin: holdfast.raft.raft_info

@@ -11,6 +11,8 @@
 # OpenBao and Vault act on other systems: after restoring another cluster's snapshot, they revoke its leases and rotate its passwords in the
 # real databases. That needs holdfast_take_over=true, which is safe if that cluster is gone or these servers cannot reach those systems.
 #
+# Another product's snapshot is converted with holdfast_convert=true, or with the names in holdfast_leave_behind.
+#
 # A restore also removes all tokens that were created after the snapshot. If the current token is one of them, it needs holdfast_force=true.
 # If no token on this controller works afterwards, the run fails at its end.
 #
@@ -68,6 +70,9 @@
         force: "{{ holdfast_plan.forced }}"
         leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"
         take_over: "{{ _hf_take_over }}"
+        convert: "{{ holdfast_convert | default('') | holdfast.raft.flag(false) }}"
+        leave_behind: "{{ holdfast_leave_behind | default([], true) | holdfast.raft.names }}"
+        seal: "{{ holdfast_seal | default(omit, true) }}"
         backup: "{{ holdfast_plan.backup }}"
         backup_dir: "{{ holdfast_plan.snapshots }}"
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
@@ -112,6 +117,11 @@
       when:
         - holdfast_plan.other_shares | length > 0
         - not ansible_check_mode
+
+    - name: Show what the conversion has moved
+      ansible.builtin.debug:
+        msg: "{{ _hf_restored.conversion }}"
+      when: _hf_restored.conversion | default([]) | length > 0
 
     - name: Find a token that the restored cluster accepts
       holdfast.raft.cluster_plan: *plan

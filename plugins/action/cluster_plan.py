@@ -46,16 +46,18 @@ preload("raft_gate", "raft_info", "raft_join", "raft_unseal")
 class ActionModule(ActionBase):  # type: ignore[misc]
     """Runs one planning step on the controller."""
 
+    spec: t.ClassVar[Values] = SPEC
+
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         values = task_vars or {}
-        _result, options = self.validate_argument_spec(argument_spec=SPEC)
+        _result, options = self.validate_argument_spec(argument_spec=self.spec)
         given = WithLocalDefaults(values["inventory_hostname"], Templated(without_role_defaults(values), self._templar.template))
         earlier = t.cast(PlanResult, given.get("holdfast_plan") or {})
-        if not options["playbook"] and not earlier:
+        if not options.get("playbook") and not earlier:
             return {**result, "failed": True, "msg": "there is no plan of this cluster: run the playbook from its beginning"}
         plan = Plan(
-            playbook=options["playbook"] or earlier["playbook"],
+            playbook=options.get("playbook") or earlier["playbook"],
             variables=RunVariables(given),
             groups=values["groups"],
             hostvars=HostsWithLocalDefaults(values["hostvars"]),
@@ -63,7 +65,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             initial_hosts=values["ansible_play_hosts_all"],
             environment=os.environ,
             check_mode=bool(self._task.check_mode),
-            result=options["result"],
+            result=options.get("result", {}),
         )
         try:
             if options["step"] in PLANNING_STEPS and earlier.get("playbook") != plan.playbook:

@@ -15,7 +15,10 @@ from __future__ import annotations
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, use_controller, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, use_controller, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 
@@ -34,9 +37,16 @@ class ActionModule(NormalAction):  # type: ignore[misc]
                         "with holdfast_api this module runs on the controller, where async has no use: remove async, or set delegate_to"
                     )
                 values = use_controller(self, values)
-        if self._connection.transport.rpartition(".")[2] == "local":
+        is_local = self._connection.transport.rpartition(".")[2] == "local"
+        if is_local:
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         result: Values = super().run(tmp, values)
+        if result.get("needs_converter") and is_local:
+            try:
+                self._task.args["converter"] = _converter.install(RunVariables(Templated(values, self._templar.template)))
+                result = super().run(tmp, values)
+            except RaftError as exc:
+                result["msg"] = f"{result['msg']}; {exc}"
         if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan := values.get("holdfast_plan"), dict):
             configures = self._task.action.endswith("api_objects")  # This part of build needs other permissions than the rest.
             result["msg"] = with_needed_policies(result["msg"], "configure" if configures else str(plan.get("playbook")))

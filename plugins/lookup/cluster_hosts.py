@@ -102,7 +102,8 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
     if lock and "home" in plan:
         from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold  # pylint: disable=import-outside-toplevel
 
-        hold(plan["home"])
+        for home in sorted(filter(None, (plan["home"], plan.get("old_home")))):  # A migration changes two clusters.
+            hold(home)
     return ",".join(plan.get(key) or [NO_HOSTS])
 
 

@@ -31,7 +31,7 @@ options:
       - V(moved) moves the data of a stopped server aside, so that the server starts empty.
       - V(recovered) makes a stopped server the only voter of its cluster. This needs the copy. OpenBao and Vault complete the change when
         they are unsealed.
-      - V(started) starts and enables the service of O(location.service).
+      - V(started) starts the server and enables its service.
       - V(finished) records that the recovery is complete.
     type: str
     choices: [read, stopped, copied, moved, recovered, started, finished]
@@ -285,8 +285,8 @@ class Host:
         return {"changed": True}
 
     def started(self) -> Result:
-        if not self._unmanaged or not self._server.installed:
-            raise Refused("state=started needs the systemd unit location.service. Start other servers with the module holdfast_node")
+        if not self._server.installed:
+            raise Refused("state=started needs the systemd unit location.service, or a server that the module holdfast_node has installed")
         due = not self._server.running or self._server.disabled
         if due and not self._dry:
             self._server.start()

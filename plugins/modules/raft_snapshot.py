@@ -23,8 +23,9 @@ description:
   - A restore also replaces the tokens. If this task's token would become invalid, O(force) is required, because that token could not undo
     the restore.
   - Saving renews a periodic token once half of its period has passed, so a nightly job can use the same token indefinitely.
-  - holdfast cannot restore a snapshot from OpenBao or Vault, and they cannot restore one from holdfast. The module rejects both cases.
-  - It also rejects a snapshot with a different seal type, such as Shamir instead of a key management service, or a different key in that
+  - Each product reads its own snapshots, and OpenBao also reads Vault's. Any other snapshot needs O(convert). Without it, the module
+    refuses, and says what a conversion would leave behind.
+  - The module rejects a snapshot with a different seal type, such as Shamir instead of a key management service, or a different key in that
     service. O(force) does not override this, because no server could be unsealed afterwards.
   - Restoring another OpenBao or Vault cluster's snapshot requires O(take_over), because it affects that cluster's real databases.
   - If the data is not in Raft (with C(ha_storage), or a single server on a database), the module fails before it creates a file. Use
@@ -92,6 +93,30 @@ options:
     type: bool
     default: false
     version_added: 0.2.0
+  convert:
+    description:
+      - With O(state=restored), convert another product's snapshot. This needs its unseal keys or its seal. The file is not changed.
+      - Of a holdfast snapshot's tokens, only this task's and the root token in O(shares_file) stay valid.
+    type: bool
+    default: false
+    version_added: 0.3.0
+  leave_behind:
+    description: The mounts and features that the target cannot serve and that may be dropped, as the report names them. Implies O(convert).
+    type: list
+    elements: str
+    default: []
+    version_added: 0.3.0
+  converter:
+    description:
+      - The program C(holdfast), which converts the snapshot.
+      - On the controller, the default is the collection's own server or that of the variable C(holdfast_node_archive). It is installed in
+        the directory C(holdfast_node_archive_cache).
+    type: path
+    version_added: 0.3.0
+  seal:
+    description: To convert a snapshot with auto-unseal, the seal type with its settings, in the form of the variable C(holdfast_seal).
+    type: json
+    version_added: 0.3.0
   backup:
     description: Whether to save the current state before a restore. If the backup fails, nothing is restored.
     type: bool
@@ -212,6 +237,13 @@ retired_keys:
   type: bool
   sample: false
   version_added: 0.3.0
+conversion:
+  description: What the conversion has moved and left behind, and who must log in again. Empty if the snapshot was not converted.
+  returned: when restored
+  type: list
+  elements: str
+  sample: ["moves: 3 mounts, 120 secrets"]
+  version_added: 0.3.0
 foreign:
   description: Whether the snapshot has different unseal keys from those the cluster had. If so, the servers now need the snapshot's keys.
   returned: when restored
@@ -221,6 +253,7 @@ foreign:
 
 import dataclasses
 import os
+import tempfile
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -229,9 +262,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import token as
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import compatibility, conversion, transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 
@@ -281,8 +315,46 @@ def checked(module: AnsibleModule, file: str) -> dict[str, object]:
 
 
 def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, object]:
+    """Restore the snapshot in `file`, or a converted copy if the cluster cannot read it."""
+    path = module.params["path"]
+    found, contents = read(path, file)
+    leader = cluster.leader()
+    target = transfer.product_of(leader)
+    if target is None or not conversion.is_needed(contents.product, target):
+        return {**send(module, cluster, file, found, contents), "conversion": []}
+    if not (module.params["convert"] or module.params["leave_behind"]):
+        refuse_conversion(module, leader, file, contents, target)
+    beside = os.path.dirname(os.path.abspath(path))
+    with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=beside if os.access(beside, os.W_OK) else None) as directory:
+        copy = os.path.join(directory, "converted.snap")
+        report = conversion.Converter.of(module, contents, target, [cluster.settings.token]).run(file, copy)
+        if fault := conversion.refusal(report):
+            raise Refused(f"{path} was not converted, and nothing was sent. {'; '.join([*conversion.describe(report), fault])}")
+        converted, contents = read(path, copy)
+        result = send(module, cluster, copy, dataclasses.replace(converted, made=found.made), contents)
+    return {**result, "conversion": conversion.describe(report)}
+
+
+def refuse_conversion(module: AnsibleModule, leader: Client, file: str, contents: SnapshotContents, target: Product) -> None:
+    """Raise Refused for another product's snapshot, with what a conversion would leave behind and how to consent to it."""
+    details = {}
+    try:
+        report = conversion.Converter.of(module, contents, target, [leader.settings.token]).run(file)
+        preview = "; ".join(filter(None, [*conversion.describe(report), conversion.refusal(report)]))
+    except RaftError as exc:
+        preview, details = f"unknown, because {exc}", exc.details
+    try:
+        compatibility.check_product(contents, leader.url, target)
+    except Refused as exc:
+        consent = "Or convert it, with convert (in the playbook restore: holdfast_convert=true)"
+        raise Refused(f"{exc}. {consent}. The outcome of that: {preview}", **details) from None
+
+
+def send(
+    module: AnsibleModule, cluster: Cluster, file: str, found: snapshot_archive.Archive, contents: SnapshotContents
+) -> dict[str, object]:
+    """Check and restore a snapshot that the cluster can read."""
     params = module.params
-    found, contents = read(params["path"], file)
     archive = as_dict(found)
     job = transfer.Restore(
         cluster=cluster,
@@ -387,7 +459,8 @@ def main() -> None:
             "take_over": {"type": "bool", "default": False},
             "backup": {"type": "bool", "default": True},
             "backup_dir": {"type": "path"},
-            "seal_key_file": {"type": "path", "no_log": False},
+            "convert": {"type": "bool", "default": False},
+            **conversion.SPEC,
             "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
             "allow_ephemeral": {"type": "bool", "default": False},
         },

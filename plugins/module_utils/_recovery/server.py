@@ -89,7 +89,10 @@ class Server:
         self._systemctl("stop")
 
     def start(self) -> None:
-        """Start and enable the systemd unit. A missing data directory is created first, because OpenBao and Vault need one."""
+        """Start the server and enable its unit. A missing data directory is created first, because OpenBao and Vault need one."""
+        if not self._installation.unit:
+            self._installation.service.again()
+            return
         if not os.path.isdir(self._data_dir):
             os.makedirs(self._data_dir)
             os.chmod(self._data_dir, 0o700)

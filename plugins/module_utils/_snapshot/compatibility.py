@@ -7,7 +7,8 @@
 from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import conversion
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 SHAMIR = "shamir"
@@ -28,12 +29,12 @@ def check_product(contents: SnapshotContents, url: str, target: Product | None) 
         )
     if target is None:
         raise Refused(f"{url} does not say whether it is holdfast, OpenBao or Vault. Nothing was sent; check it with the playbook status")
-    if source == target or (source, target) == (VAULT, OPENBAO):
+    if not conversion.is_needed(source, target):
         return
     if target == HOLDFAST:
         raise Refused(
-            f"{contents.path} is a snapshot of OpenBao or Vault, and {url} is a holdfast node, which does not read their layout "
-            "yet: every token would be refused after it, for good. Nothing was sent; restore it into a cluster of OpenBao or Vault"
+            f"{contents.path} is a snapshot of OpenBao or Vault, and {url} is a holdfast node, which does not read their layout: "
+            "every token would be refused after it, for good. Nothing was sent; restore it into a cluster of OpenBao or Vault"
         )
     if source == HOLDFAST:
         raise Refused(

@@ -32,7 +32,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     SharesRefused,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     from_file,
@@ -70,6 +70,11 @@ def check_storage(cluster: Cluster) -> None:
                 if kind in INSTEAD
                 else f"{url} has {kind} storage, of which there are no snapshots"
             )
+
+
+def product_of(leader: Client) -> Product | None:
+    """Return the product that a server runs, or None if it does not say."""
+    return HOLDFAST if is_holdfast(leader) else KINDS.get(try_node(leader).product)
 
 
 def check_target(path: str) -> None:
@@ -180,8 +185,9 @@ class Restore:
 
     def examine(self, leader: Client) -> None:
         """Raise Refused, before anything is sent, if the servers could not be unsealed or used after the restore."""
-        node, self.holdfast = try_node(leader), is_holdfast(leader)
-        compatibility.check_product(self.contents, leader.url, HOLDFAST if self.holdfast else KINDS.get(node.product))
+        node, product = try_node(leader), product_of(leader)
+        self.holdfast = product == HOLDFAST
+        compatibility.check_product(self.contents, leader.url, product)
         compatibility.check_seal(self.contents, leader.url, node.seal_type)
         present = share_checks.present_state(leader)
         self.same_cluster = present is not None and bool(present.origin) and present.origin == self.contents.origin
@@ -418,7 +424,8 @@ class Restore:
                 raise RaftError(
                     f"the snapshot is restored, and {url} stays sealed until it is restarted: OpenBao and Vault go on asking for "
                     f"{had} shares, and the snapshot needs {needed}. Restart every server, this one first, and unseal each with the "
-                    "snapshot's shares (raft_unseal)"
+                    "snapshot's shares (raft_unseal)",
+                    needs_restart=True,
                 )
             try:
                 unseal(client, self.shares, self.waiter, wait=False)
@@ -427,7 +434,8 @@ class Restore:
                     raise
                 raise RaftError(
                     f"{exc}. These keys do decrypt the snapshot, so {url} still uses the seal configuration that it had before "
-                    "the restore: restart that server, then every other one, and unseal each with the snapshot's shares (raft_unseal)"
+                    "the restore: restart that server, then every other one, and unseal each with the snapshot's shares (raft_unseal)",
+                    needs_restart=True,
                 ) from exc
             return not try_node(client).sealed
 

@@ -126,6 +126,16 @@ class ControllerPaths:
         return f"{self.home}/shares"
 
     @property
+    def migration(self) -> str:
+        """Return the directory with the record of a migration into this cluster."""
+        return f"{self.home}/migration"
+
+    @property
+    def out_of_service(self) -> str:
+        """Return the path of the file that exists while a migration has taken this cluster out of service."""
+        return f"{self.home}/out-of-service"
+
+    @property
     def seal_key(self) -> str:
         """Return the path of the static seal key that this collection generates."""
         return f"{self.secrets}/seal.key"

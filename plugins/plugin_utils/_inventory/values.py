@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import collections
 import os
 import shlex
 import typing as t
@@ -53,6 +54,10 @@ class RunVariables:
 
     def __init__(self, values: Variables) -> None:
         self._values = values
+
+    def overridden(self, **values: t.Any) -> RunVariables:
+        """Return these variables with some values replaced."""
+        return RunVariables(collections.ChainMap(values, t.cast("dict[str, t.Any]", self._values)))
 
     def has(self, name: str) -> bool:
         """Return whether the variable is defined, even if it is empty."""

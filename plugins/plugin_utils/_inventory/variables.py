@@ -259,6 +259,15 @@ SETTINGS = {
     ),
     "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore, drill", "600"),
     "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
+    # Migration
+    "holdfast_convert": Setting("bool", "Convert a snapshot of another product. See [Migrate](migrate.md).", "restore", "false"),
+    "holdfast_leave_behind": Setting(
+        "list",
+        "The mounts and features that the new product cannot serve and that may be dropped. Implies holdfast_convert.",
+        "restore, migrate",
+    ),
+    "holdfast_migrate_from": Setting("str", "The inventory group of the old cluster.", "migrate"),
+    "holdfast_back": Setting("bool", "Stop the new cluster and start the old one, without the writes since the move.", "migrate", "false"),
     # The drill
     "holdfast_drill_host": Setting("str", "The host of the cluster that runs the drill.", "drill", "a standby"),
     "holdfast_drill_from": Setting(
@@ -266,7 +275,7 @@ SETTINGS = {
     ),
     # General
     "holdfast_confirm": Setting(
-        "str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission, recover_quorum, build, configure"
+        "str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission, recover_quorum, build, configure, migrate"
     ),
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal.", "clean"),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),
@@ -314,6 +323,7 @@ LOCATION_VARIABLES = tuple(
 # The playbooks that each playbook imports, or whose tasks it shares.
 INCLUDED = {
     "grow": ("build",),
+    "migrate": ("restore",),
     "rotate_certificates": ("build",),
     "upgrade": ("build", "snapshot"),
     "decommission": ("snapshot", "clean"),
@@ -325,6 +335,10 @@ PLAIN = (str, int, float, list, dict)
 PREFIX = "holdfast_"
 # Inventories that are older than these variables may use a similar name for something else, so that is never an error.
 ADDED_AFTER_0_2 = (
+    "holdfast_back",
+    "holdfast_convert",
+    "holdfast_leave_behind",
+    "holdfast_migrate_from",
     "holdfast_local_dir",
     "holdfast_config",
     "holdfast_certificate_days",

@@ -147,6 +147,15 @@ class PlanResult(t.TypedDict, total=False):
     starting: list[str]
     recovery_warnings: list[str]
 
+    # migrate, which also has `everybody`, `stopping`, `starting` and the keys of restore
+    old_plan: Options  # the plan for the old cluster's hosts
+    old_home: str
+    said: list[str]  # the lines to show
+    audit_dirs: list[str]  # the directories that the new cluster's hosts need
+    keys_due: bool  # The restore has finished, and the stored keys must be replaced.
+    moved: list[str]  # the new cluster's hosts, once it is in service
+    fault: str  # the reason why the run went back
+
     # drill
     no_drill: str  # the reason why a workflow goes on without a drill
     drilling: str

@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Pl
 
 Rule = t.Callable[[Plan], str]
 SUPPORT_UNMANAGED = ("rolling_restart", "shrink", "recover_quorum")  # Of the playbooks checked, these also work on unmanaged servers.
+STARTING = ("build", "grow", "upgrade", "rotate_certificates", "rolling_restart", "rekey", "unseal", "restore", "recover_quorum")
 
 
 def check_managed_servers(plan: Plan) -> str:
@@ -371,6 +372,17 @@ def check_schedule_is_set(plan: Plan) -> str:
     return f"holdfast_snapshot_schedule is not set for the group {plan.group}. Set it, or set it to false to remove the timers"
 
 
+def check_in_service(plan: Plan) -> str:
+    """Refuse to start or unseal a cluster that a migration has stopped. Another cluster serves the same data."""
+    if plan.playbook not in STARTING or not os.path.exists(plan.paths.out_of_service):
+        return ""
+    return (
+        f"The playbook migrate has taken the cluster {plan.name} out of service, and two clusters must not serve the same data. Nothing "
+        "was changed. To return to the old cluster, run migrate with holdfast_back=true; to remove this one, run clean. Only if the "
+        f"other cluster is gone for good, delete {plan.paths.out_of_service}"
+    )
+
+
 def snapshot_given(plan: Plan) -> str:
     """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
     return plan.variables.path("holdfast_snapshot_file")
@@ -412,10 +424,11 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
     "decommission": (check_managed_servers, check_decommission_confirmation, check_snapshot_directory, check_old_keys_directory),
     "status": (check_schedule,),
+    "migrate": (check_schedule,),  # Its step `read` checks the two clusters.
     **dict.fromkeys(("snapshot", "policies", "unseal", "seal"), ()),
 }
 
 
 def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
-    return next(filter(None, (rule(plan) for rule in (check_local_cluster, *RULES[plan.playbook]))), "")
+    return next(filter(None, (rule(plan) for rule in (check_local_cluster, check_in_service, *RULES[plan.playbook]))), "")

@@ -37,7 +37,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 BUILDS = ("build", "grow", "rotate_certificates")
 REMOVING = ("shrink", "recover_quorum")  # The shell file may name a host that has left.
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
-PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
+PROVING = ("build", "grow", "rekey", "restore", "migrate")  # The playbook upgrade runs build.
 
 
 def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Moves the cluster of the group holdfast_migrate_from into an empty cluster that build has made, between Vault, OpenBao and holdfast.
+# The old cluster is stopped before the new one gets the data, and its data stays as it is. If the proof finds a difference, the old
+# cluster is put back in service. holdfast_back=true does that on request.
+#
+# With --check, it only reports what moves. An interrupted run can be repeated: each step acts only when it is due.
+- name: Check the migration
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Read and validate the inventory
+      holdfast.raft.cluster_plan:
+        playbook: migrate
+      register: holdfast_plan
+
+    - name: Give the old cluster's hosts their own plan
+      ansible.builtin.set_fact:
+        holdfast_plan: "{{ holdfast_plan.old_plan }}"
+      delegate_to: "{{ item }}"
+      delegate_facts: true
+      loop: "{{ holdfast_plan.old_plan.wanted }}"
+
+# From here on no other run on this machine changes either cluster.
+- name: Inspect the hosts of both clusters
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}"
+  strategy: linear
+  gather_facts: false
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Find the server and its data
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+      register: _hf_data
+      become: "{{ _hf_become }}"
+      ignore_unreachable: true
+      failed_when: false  # The plan reports errors, and stops the run for all hosts.
+
+- name: Examine both clusters
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Plan and check the migration
+      holdfast.raft.migration_step:
+        step: plan
+      register: holdfast_plan
+      run_once: true
+
+    - name: Show what moves
+      ansible.builtin.debug:
+        msg: "{{ holdfast_plan.said }}"
+      when: holdfast_plan.said | length > 0
+      run_once: true
+
+    - name: Look for the directories of the audit logs
+      ansible.builtin.stat:
+        path: "{{ item }}"
+        follow: true
+      loop: "{{ holdfast_plan.audit_dirs | default([]) }}"
+      register: _hf_audit_dirs
+      become: "{{ _hf_become }}"
+
+    - name: Refuse audit devices that could not write
+      ansible.builtin.fail:
+        msg: >-
+          The old cluster writes an audit log in {{ item }}, which this host lacks. Nothing was changed. Create it, and let the server
+          write there
+      loop: "{{ _hf_audit_dirs.results | default([]) | rejectattr('stat.exists') | map(attribute='item') | list }}"
+
+- name: Start the servers that an interrupted run needs
+  ansible.builtin.import_playbook: steps/stop_and_start.yml
+
+- name: Save the old cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Create the canaries, and save a snapshot and an inventory
+      holdfast.raft.migration_step:
+        step: save
+      register: holdfast_plan
+
+- name: Stop the old cluster
+  ansible.builtin.import_playbook: steps/stop_and_start.yml
+
+- name: Fill the new cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Convert and restore the snapshot
+      holdfast.raft.migration_step:
+        step: restore
+      register: holdfast_plan
+
+- name: Restart servers that need another number of unseal keys
+  ansible.builtin.import_playbook: steps/stop_and_start.yml
+
+- name: Prove the move
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Unseal the new cluster
+      holdfast.raft.migration_step:
+        step: unseal
+      register: holdfast_plan
+
+    - name: Store the old cluster's keys as those of the new one
+      when: holdfast_plan.keys_due
+      block:
+        - name: Prepare the controller
+          ansible.builtin.import_tasks: tasks/restore/prepare.yml
+
+        - name: Name the file for the replaced keys
+          holdfast.raft.cluster_plan:
+            step: end
+          register: _hf_outcome
+
+        - name: Replace the stored keys
+          ansible.builtin.import_tasks: tasks/restore/replace_keys.yml
+
+    - name: Compare the two clusters
+      holdfast.raft.migration_step:
+        step: prove
+      register: holdfast_plan
+
+    - name: Show the proof
+      ansible.builtin.debug:
+        msg: "{{ holdfast_plan.said }}"
+      when: holdfast_plan.said | length > 0
+
+- name: Stop the new cluster, if the run goes back
+  ansible.builtin.import_playbook: steps/stop_and_start.yml
+
+- name: Choose the cluster that serves
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Release the old cluster, if the run goes back
+      holdfast.raft.migration_step:
+        step: release
+      register: holdfast_plan
+
+- name: Start the old cluster, if the run goes back
+  ansible.builtin.import_playbook: steps/stop_and_start.yml
+
+- name: End the migration
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Remove the canaries
+      holdfast.raft.migration_step:
+        step: end
+      register: holdfast_plan
+
+    - name: Show the outcome
+      ansible.builtin.debug:
+        msg: "{{ holdfast_plan.said }}"
+      when: holdfast_plan.said | length > 0
+
+    - name: Fail if the run had to go back
+      ansible.builtin.fail:
+        msg: "{{ holdfast_plan.fault }}"
+      when: holdfast_plan.fault is defined
+
+- name: Check the new cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moved') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Find a token that the new cluster accepts
+      holdfast.raft.cluster_plan:
+        step: verify
+      register: holdfast_plan
+      run_once: true
+
+    - name: Run the snapshot job
+      ansible.builtin.import_tasks: tasks/schedule.yml
+      vars:
+        _hf_snapshot_now: true
+      when: inventory_hostname in holdfast_plan.scheduled
+
+    - name: Show the cluster, and prove its stored keys
+      ansible.builtin.import_tasks: tasks/show.yml

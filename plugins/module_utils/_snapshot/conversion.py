@@ -1,0 +1,110 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Conversion of a snapshot for another product, with the command `holdfast operator raft snapshot convert`. See decision 36."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import subprocess
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, seal_key_from_file, token_in
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+
+Report = t.Dict[str, t.Any]
+SHOWN_LOGINS = 20
+SPEC: _module.Spec = {
+    "leave_behind": {"type": "list", "elements": "str", "default": []},
+    "converter": {"type": "path"},
+    "seal": {"type": "json", "no_log": True},
+    "seal_key_file": {"type": "path", "no_log": False},
+}
+
+
+def is_needed(source: Product | None, target: Product | None) -> bool:
+    """Return whether `target` can read a snapshot of `source` only after a conversion."""
+    return source is not None and target is not None and source != target and (source, target) != (VAULT, OPENBAO)
+
+
+@dataclasses.dataclass(frozen=True)
+class Converter:
+    """The converter program with its input. `secrets` is the JSON object that it reads from standard input."""
+
+    program: str
+    target: Product
+    leave_behind: t.Sequence[str]
+    secrets: t.Mapping[str, t.Any] = dataclasses.field(repr=False)
+
+    @classmethod
+    def of(cls, module: AnsibleModule, contents: SnapshotContents, target: Product, tokens: t.Sequence[str | None]) -> Converter:
+        """Collect the converter's input from a module's options. `tokens` and the key file's root token stay valid in the result."""
+        params, shares = module.params, _module.shares_of(module)
+        stored = token_in(from_file(params["shares_file"])) if params["shares_file"] else None
+        kept = [token for token in dict.fromkeys([*tokens, stored]) if token and token not in shares]
+        _module.mask(module, kept)
+        opening = {"keys_base64": contents.prove(shares)} if contents.seal_type == "shamir" else {"seal": _seal(params, contents)}
+        if not params["converter"]:
+            # On the controller, the action plugin installs the program and runs the module again.
+            raise Refused(f"converting {contents.path} needs the program holdfast. Name it with the option converter", needs_converter=True)
+        return cls(params["converter"], target, params["leave_behind"], {**opening, "tokens": kept})
+
+    def run(self, source: str, dest: str = "") -> Report:
+        """Convert `source` to `dest`, or only examine it without `dest`. Return the report, which may contain refusals."""
+        command = [self.program, "operator", "raft", "snapshot", "convert", f"--to={self.target.word}", "--format=json"]
+        command += [f"--leave-behind={name}" for name in self.leave_behind]
+        command += [source, dest] if dest else ["--dry-run", source]
+        try:
+            done = subprocess.run(command, input=json.dumps(self.secrets), capture_output=True, text=True, errors="replace", check=False)
+        except OSError as exc:
+            raise RaftError(f"the converter {self.program} cannot be started: {exc.strerror}") from exc
+        try:
+            report: Report = json.loads(done.stdout)
+        except ValueError:
+            report = {}
+        if report and (not done.returncode or report.get("refusals")):
+            return report
+        reason = "".join(done.stderr.strip().splitlines()[-1:]) or f"{self.program} ended with status {done.returncode}"
+        raise RaftError(f"the snapshot cannot be converted for {self.target.name}: {reason}")
+
+
+def _seal(params: t.Mapping[str, t.Any], contents: SnapshotContents) -> dict[str, t.Any]:
+    """Return the seal block that opens a snapshot with auto-unseal."""
+    kind, blocks = contents.seal_type, json.loads(params["seal"] or "{}")
+    block = dict(blocks.get(kind) or {})
+    if kind == "static" and params["seal_key_file"] and not block.get("current_key"):
+        block = {"current_key": seal_key_from_file(params["seal_key_file"]).hex(), "current_key_id": contents.seal_key_id}
+    if not block:
+        raise Refused(f"converting {contents.path} needs the settings of its seal {kind}. Give them with seal (in playbooks: holdfast_seal)")
+    return {kind: block}
+
+
+def describe(report: Report) -> list[str]:
+    """Return the lines that tell an operator what moves, what stays behind and who must log in again."""
+    logins = [f"must log in again: {login['kind']} {login['name']} ({login['reason']})" for login in report.get("log_in_again") or ()]
+    moves = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in (report.get("moves") or {}).items() if count)
+    kept = report.get("kept_tokens")
+    return [
+        *([f"moves: {moves}"] if moves else []),
+        *(f"left behind: {item['name']} ({item['what'].rstrip('.')})" for item in report.get("left_behind") or ()),
+        *([] if kept is None else ["must log in again: every client, because only the tokens given to this run move"]),
+        *logins[:SHOWN_LOGINS],
+        *([f"must log in again: {len(logins) - SHOWN_LOGINS} more"] if len(logins) > SHOWN_LOGINS else []),
+        *(f"replaced policy: {name}" for name in report.get("replaced_policies") or ()),
+        *(f"note: {note}" for note in report.get("notes") or ()),
+    ]
+
+
+def refusal(report: Report) -> str:
+    """Return why the report forbids the move, with the way to accept what stays behind, or "" if it allows the move."""
+    names = ",".join(dict.fromkeys(item["name"] for item in report.get("left_behind") or ()))
+    unaccepted = any(not item["accepted"] for item in report.get("left_behind") or ())
+    advice = [f"To go on without what is left behind, set leave_behind (in the playbooks: holdfast_leave_behind={names})"]
+    return ". ".join(text.rstrip(".") for text in [*(report.get("refusals") or ()), *(advice if unaccepted else ())])

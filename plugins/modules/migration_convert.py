@@ -1,0 +1,131 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: migration_convert
+short_description: Convert the old cluster's snapshot during a migration
+version_added: 0.3.0
+description:
+  - A step of the playbook C(holdfast.raft.migrate). It converts a snapshot file for another product, and contacts no server.
+  - The task's token, the root token in O(shares_file) and the canary token stay valid in the converted snapshot.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.token
+  - holdfast.raft._shares
+attributes:
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: none
+options:
+  path:
+    description: The snapshot of the old cluster.
+    type: path
+    required: true
+  dest:
+    description: The file to write. Without it, and in check mode, the module only returns the report.
+    type: path
+  to:
+    description: The product of the new cluster.
+    type: str
+    choices: [holdfast, openbao, vault]
+    required: true
+  run_id:
+    description: The ID with which M(holdfast.raft.migration_canaries) has created the canaries.
+    type: str
+  leave_behind:
+    description: The mounts and features that the target cannot serve and that may be dropped, as the report names them.
+    type: list
+    elements: str
+    default: []
+  converter:
+    description:
+      - The program C(holdfast), which converts the snapshot.
+      - On the controller, the default is the collection's own server or that of the variable C(holdfast_node_archive). It is installed in
+        the directory C(holdfast_node_archive_cache).
+    type: path
+  seal:
+    description: To convert a snapshot with auto-unseal, the seal type with its settings, in the form of the variable C(holdfast_seal).
+    type: json
+  seal_key_file:
+    description: The file with the key of the C(static) seal.
+    type: path
+"""
+
+EXAMPLES = r"""
+- name: Report what a move to holdfast would leave behind
+  holdfast.raft.migration_convert:
+    url: [https://10.0.0.1:8200]
+    shares_file: ~/.holdfast/old/init.json
+    token_file: ~/.holdfast/old/init.json
+    path: /var/backups/vault.snap
+    to: holdfast
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+report:
+  description: The converter's report. If it has C(refusals), nothing was written.
+  returned: success
+  type: dict
+  sample: {ok: true, moves: {mounts: 3}, left_behind: [], refusals: []}
+"""
+
+import contextlib
+import os
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import canary_token
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, conversion
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+
+TARGETS = {kind.word: kind for kind in KINDS.values()}
+
+
+def run(module: AnsibleModule) -> dict[str, object]:
+    params, token = module.params, _module.settings_of(module).token
+    contents = SnapshotContents(params["path"])
+    archive.check(params["path"], contents.feed)
+    contents.finish()
+    tokens = [token, canary_token(token, params["run_id"]) if token and params["run_id"] else None]
+    converter = conversion.Converter.of(module, contents, TARGETS[params["to"]], tokens)
+    dest = "" if module.check_mode else params["dest"] or ""
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(dest)
+    report = converter.run(params["path"], dest)
+    return {"changed": bool(params["dest"]) and not report["refusals"], "report": report}
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            **_module.shares(),
+            **conversion.SPEC,
+            "path": {"type": "path", "required": True},
+            "dest": {"type": "path"},
+            "to": {"type": "str", "choices": list(TARGETS), "required": True},
+            "run_id": {"type": "str"},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()
