@@ -256,6 +256,42 @@ controller_templates:
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json }}'
+  - name: holdfast - migrate
+    description: Move another cluster's data into this empty one, and stop the other cluster.
+    playbook: migrate.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 7200
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json }}'
+  - name: holdfast - migration plan
+    description: Show what a migration would move, without changing anything.
+    playbook: migrate.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: check
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 1800
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json }}'
   - name: holdfast - seal
     description: Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.
     playbook: seal.yml

@@ -62,6 +62,30 @@ controller_workflows:
         unified_job_template:
           name: holdfast - recover quorum
           type: job_template
+  - name: holdfast - migrate with approval
+    description: Show what moves and what stays behind, wait for approval, and migrate.
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json }}'
+    workflow_nodes:
+      - identifier: report
+        unified_job_template:
+          name: holdfast - migration plan
+          type: job_template
+        related:
+          success_nodes:
+            - identifier: consent
+      - identifier: consent
+        unified_job_template:
+          name: Stop the old cluster and move its data?
+          type: workflow_approval
+          timeout: 86400
+        related:
+          success_nodes:
+            - identifier: migration
+      - identifier: migration
+        unified_job_template:
+          name: holdfast - migrate
+          type: job_template
 controller_schedules:
   - name: holdfast - a snapshot every night
     unified_job_template: holdfast - snapshot

@@ -25,12 +25,12 @@ class ActionModule(PlanAction):
     spec: t.ClassVar[Values] = SPEC
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
-        self._task.check_mode = False  # Check mode has only the step `plan`, which must save a temporary snapshot.
         cleared: Values = {**earlier, "stopping": [], "starting": [], "said": [], "keys_due": False, "changed": False, "made": time.time()}
         if plan.check_mode and name != "plan":
             return cleared
 
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
+            self._task.check_mode = plan.check_mode and module != "raft_snapshot"  # The report needs a temporary snapshot.
             return run_module(self, values, module, tolerate, **options)
 
         try:

@@ -56,14 +56,16 @@ def test_one_run_creates_all_objects(tmp_path: pathlib.Path) -> None:
     assert {credentials[number] for number in awx.associated(build, "credentials")} == {"holdfast hosts", "holdfast cluster"}
     assert awx.related[build["related"]["survey_spec"]]["spec"][0]["variable"] == "holdfast_secret_shares"
     assert awx.associated(build, "notification_templates_error") == [mail]
-    workflow, recovery = awx.named("workflow_job_templates").values()
+    workflow, recovery, migration = awx.named("workflow_job_templates").values()
     assert awx.related[recovery["related"]["survey_spec"]]["spec"][0]["variable"] == "holdfast_remove"
+    assert awx.related[migration["related"]["survey_spec"]]["spec"][0]["variable"] == "holdfast_migrate_from"
     assert awx.associated(workflow, "notification_templates_approvals") == [mail]
     nodes = awx.named("workflow_job_template_nodes")
     assert awx.associated(nodes["snapshot"], "success_nodes") == [nodes["drill"]["id"]]
     assert awx.associated(nodes["drill"], "success_nodes") == [nodes["approval"]["id"]]
     assert awx.associated(nodes["approval"], "success_nodes") == [nodes["upgrade"]["id"]]
     assert awx.associated(nodes["decision"], "success_nodes") == [nodes["recovery"]["id"]]
+    assert awx.associated(nodes["consent"], "success_nodes") == [nodes["migration"]["id"]]
     assert set(awx.named("schedules")) == {
         "holdfast - a snapshot every night",
         "holdfast - a drill every night",

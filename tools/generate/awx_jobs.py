@@ -87,6 +87,16 @@ RECOVERY = (
     Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the recovery. The plan does not need it.", required=False),
     WAIT,
 )
+LEFT_BEHIND = Question(
+    "holdfast_leave_behind", "What may be left behind", "The names from the report, separated by commas.", required=False
+)
+MIGRATION = (
+    Question("holdfast_migrate_from", "Old cluster", "Its inventory group."),
+    LEFT_BEHIND,
+    Question("holdfast_back", "Go back to the old cluster", "The writes since the move are lost.", choices=("false", "true")),
+    Question("holdfast_confirm", "Name of the old cluster", "Enter it to confirm the move. The plan does not need it.", required=False),
+    WAIT,
+)
 CONFIGURATION = (
     Question("holdfast_config_resend", "Send write-only values again", "For example, changed passwords.", choices=("false", "true")),
     Question("holdfast_confirm", "Name of the cluster", "Only needed to remove a mount and its data.", required=False),
@@ -168,6 +178,8 @@ JOBS = {
                 "Only for a snapshot of another cluster of OpenBao or Vault, which must be gone: its leases are revoked.",
                 choices=("false", "true"),
             ),
+            Question("holdfast_convert", "Convert another product's snapshot", choices=("false", "true")),
+            LEFT_BEHIND,
             Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm that its data will be replaced."),
         ),
         timeout=3600,
@@ -176,6 +188,8 @@ JOBS = {
     "recovery plan": Job(
         "Show the survivors of a quorum loss, without changing anything.", RECOVERY, playbook="recover_quorum", check=True
     ),
+    "migrate": Job("Move another cluster's data into this empty one, and stop the other cluster.", MIGRATION, timeout=7200),
+    "migration plan": Job("Show what a migration would move, without changing anything.", MIGRATION, playbook="migrate", check=True),
     "seal": Job("Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600),
     "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", timeout=600),
     "status": Job("Show the cluster.", timeout=600),
@@ -219,6 +233,17 @@ WORKFLOWS = [
             node("survivors", "decision", job="recovery plan"),
             node("decision", "recovery", approval="Recover the cluster from this survivor?"),
             node("recovery", job="recover quorum"),
+        ],
+    },
+    {
+        "name": "holdfast - migrate with approval",
+        "description": "Show what moves and what stays behind, wait for approval, and migrate.",
+        "survey_enabled": True,
+        "survey_spec": survey_lookup("migrate"),
+        "workflow_nodes": [
+            node("report", "consent", job="migration plan"),
+            node("consent", "migration", approval="Stop the old cluster and move its data?"),
+            node("migration", job="migrate"),
         ],
     },
 ]

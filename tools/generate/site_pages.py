@@ -60,6 +60,7 @@ NAVIGATION = {
         "docs/drill",
         "docs/status",
         "docs/quorum-loss",
+        "docs/migrate",
         "docs/seal",
         "docs/rekey",
         "docs/tls-certificates",

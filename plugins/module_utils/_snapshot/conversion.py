@@ -82,7 +82,9 @@ def _seal(params: t.Mapping[str, t.Any], contents: SnapshotContents) -> dict[str
     if kind == "static" and params["seal_key_file"] and not block.get("current_key"):
         block = {"current_key": seal_key_from_file(params["seal_key_file"]).hex(), "current_key_id": contents.seal_key_id}
     if not block:
-        raise Refused(f"converting {contents.path} needs the settings of its seal {kind}. Give them with seal (in playbooks: holdfast_seal)")
+        raise Refused(
+            f"converting {contents.path} needs the settings of its seal {kind}. Give them with seal (in playbooks: holdfast_seal)"
+        )
     return {kind: block}
 
 

@@ -275,7 +275,9 @@ SETTINGS = {
     ),
     # General
     "holdfast_confirm": Setting(
-        "str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission, recover_quorum, build, configure, migrate"
+        "str",
+        "The name of the cluster, to confirm a dangerous change.",
+        "restore, shrink, decommission, recover_quorum, build, configure, migrate",
     ),
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal.", "clean"),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),

@@ -25,7 +25,9 @@ def old_plan(new: Plan) -> Plan:
     hosts = new.groups.get(group)
     if not hosts:
         others = ", ".join(sorted(set(new.groups) - {"all", "ungrouped", new.group})) or "none"
-        raise RaftError(f"Name the old cluster's inventory group with -e holdfast_migrate_from=GROUP (groups: {others}). Nothing was changed")
+        raise RaftError(
+            f"Name the old cluster's inventory group with -e holdfast_migrate_from=GROUP (groups: {others}). Nothing was changed"
+        )
     variables = RunVariables(new.hostvars[hosts[0]]).overridden(holdfast_group=group)
     return dataclasses.replace(new, variables=variables, play_hosts=hosts, initial_hosts=hosts)
 

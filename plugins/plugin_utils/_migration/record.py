@@ -55,7 +55,9 @@ class Record:
         try:
             return cls(**json.loads(read(f"{directory}/record.json") or "{}"))
         except (ValueError, TypeError):
-            raise RaftError(f"{directory}/record.json is damaged, and nothing was changed. See Go back by hand in docs/migrate.md") from None
+            raise RaftError(
+                f"{directory}/record.json is damaged, and nothing was changed. See Go back by hand in docs/migrate.md"
+            ) from None
 
     def store(self, directory: str) -> None:
         write(f"{directory}/record.json", json.dumps(dataclasses.asdict(self)))

@@ -73,7 +73,11 @@ def record_error(found: record.Record, back: bool, old: Plan, new: Plan) -> str:
             f"The cluster {new.name} is stopped, and still has the copy from an earlier migration. {REBUILD}",
         ),
         *(
-            (mark not in ("", found.run_id), f"Another migration has taken the cluster {plan.name} out of service. Undo that one first")
+            (
+                mark not in ("", found.run_id),
+                f"Another migration has taken the cluster {plan.name} out of service. Undo that one first or, if its other cluster is "
+                f"gone for good, delete {plan.paths.out_of_service}",
+            )
             for plan, mark in zip((old, new), marks)
         ),
         (
@@ -149,7 +153,8 @@ def move_error(old: Plan, new: Plan, facts: Facts) -> str:
             f"The new cluster does not have the old one's seal key with the ID {before['seal_key_id']}. {same_seal}",
         ),
         (
-            before["shares"]["status"] != "proven",
+            # Check mode cannot try the recovery keys of a key management service.
+            before["shares"]["status"] != "proven" and not (new.check_mode and before["seal_type"] not in ("shamir", "static")),
             f"The keys in {new.variables.path('holdfast_restore_shares_file')} are not proven to be those of the cluster {old.name} "
             f"({before['shares']['reason'] or 'it rejects them'}). Give its current keys",
         ),

@@ -52,7 +52,9 @@ class Migration:
             self._require_stopped(old, "It may have newer data than the copy. Return to it with holdfast_back=true")
         if new.check_mode:
             self.changed = stage != ("returned" if self._back else "done")
-            return {"said": [f"the migration is at the stage {stage}, and a run would {'go back' if self._back else 'continue'} from there"]}
+            return {
+                "said": [f"the migration is at the stage {stage}, and a run would {'go back' if self._back else 'continue'} from there"]
+            }
         if self._back:
             self._advance(record.BACK.get(stage, stage))
             return {}
@@ -103,10 +105,10 @@ class Migration:
         if found.stage not in ("none", "begun", "stopping"):
             return {}
         if found.stage == "stopping":
-            clusters.unseal(self._old)
+            _remove(self._old.paths.out_of_service)
+            self._open(self._old)
             self._advance("begun")
             self._look()
-        _remove(self._old.paths.out_of_service)
         found.run_id, found.old_home = found.run_id or secrets.token_hex(8), self._old.paths.home
         found.source, found.target = (next(iter(clusters.nodes(plan).values()))["product"] for plan in (self._old, self._new))
         found.report = self._check()
@@ -135,7 +137,9 @@ class Migration:
         self._require_stopped(self._old, "Stop it, and run again")
         if found.stage == "stopping":
             last = max(int(self._old.hostvars[host]["_hf_stopped"]["last_index"]) for host in self._old.wanted)
-            late = f"the old cluster logged {last - found.index} entries after the snapshot. If any were writes of clients, they did not move"
+            late = (
+                f"the old cluster logged {last - found.index} entries after the snapshot. If any were writes of clients, they did not move"
+            )
             found.warnings = [f"WARNING: {late}"] if last > found.index else []
         with self._or_go_back():
             if self._converts and found.stage == "stopping":
@@ -151,7 +155,7 @@ class Migration:
         clusters, new = self._clusters, self._new
         if any(node["sealed"] for node in clusters.nodes(new).values()) and clusters.unseal(new, tolerate=True).get("failed"):
             clusters.unseal(new, shares_file=new.paths.keys.shares_file, shares_command=new.paths.keys.shares_command)
-        self._wait(new, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
+        self._wait_for_leader(new)
         plan = restore.restore(new, clusters.on_new, {})
         result = clusters.on_new(
             "raft_snapshot",
@@ -178,8 +182,7 @@ class Migration:
         """Unseal the new cluster with the old cluster's keys."""
         if self._record.stage in ("stopped", "restored", "proven"):
             with self._or_go_back():
-                self._clusters.unseal(self._new)
-                self._wait(self._new, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
+                self._open(self._new)
         return {"keys_due": self._record.stage == "stopped"}
 
     def prove(self) -> PlanResult:
@@ -215,8 +218,7 @@ class Migration:
             clusters.on_copy("migration_canaries", state="absent", run_id=found.run_id)
             self._advance("done")
         elif found.stage in record.GOING_BACK:
-            clusters.unseal(old)
-            self._wait(old, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
+            self._open(old)
             clusters.on_old("migration_canaries", state="absent", run_id=found.run_id)
             self._advance("returned" if found.stage == "returning" else "none")
         _remove(self._snapshot, self._converted, self._inventory)
@@ -265,6 +267,14 @@ class Migration:
         """Raise RaftError if any server of a cluster responds."""
         if running := [host for host, node in self._clusters.nodes(plan).items() if not node["silent"]]:
             raise RaftError(f"The cluster {plan.name} must be stopped now, and it responds on {', '.join(running)}. {advice}")
+
+    def _open(self, plan: Plan) -> None:
+        """Unseal a cluster with the old cluster's keys, and wait for its leader."""
+        self._clusters.unseal(plan)
+        self._wait_for_leader(plan)
+
+    def _wait_for_leader(self, plan: Plan) -> None:
+        self._wait(plan, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
 
     def _wait(self, plan: Plan, what: str, reached: t.Callable[[t.Iterable[ModuleResult]], bool]) -> None:
         """Wait until the status of a cluster's servers satisfies `reached`, or raise RaftError."""

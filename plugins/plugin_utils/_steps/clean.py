@@ -70,7 +70,7 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
         }
     shares = paths.keys.shares_file
     files = [shares, f"{shares}.pending", f"{shares}.lock"] if shares else []
-    files += [paths.shares, paths.seal_key, paths.previous_seal_key, paths.environment]
+    files += [paths.shares, paths.seal_key, paths.previous_seal_key, paths.environment, paths.migration, paths.out_of_service]
     if paths.state and not _has_other_servers(paths.state):
         files.append(paths.state)
     gone = [

@@ -26,5 +26,7 @@ def restored(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
     """Find the token that the new cluster accepts after the move, as the playbook restore does."""
     found = restore.restore(as_restore(plan, old_plan(plan)), run_module, {})
     if not found["has_token"]:
-        raise RaftError(f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set holdfast_token_file")
+        raise RaftError(
+            f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set holdfast_token_file"
+        )
     return found
