@@ -32,7 +32,7 @@ def inventory_error(old: Plan, new: Plan) -> str:
     cases: Cases = (
         (
             set(old.wanted) & set(new.wanted),
-            f"The old cluster's group {old.group} and the new cluster's group {new.group} share hosts. Name the new one with holdfast_group",
+            f"The old cluster's group {old.group} and the new cluster's group {new.group} share hosts. Name the latter with holdfast_group",
         ),
         (
             new.variables.text("ansible_limit") or new.removed or old.removed,
