@@ -6,6 +6,9 @@ action_groups:
     - acl_policy
     - api_objects
     - audit_devices
+    - migration_canaries
+    - migration_check
+    - migration_proof
     - raft_autopilot
     - raft_bootstrap
     - raft_dump
@@ -30,6 +33,12 @@ plugin_routing:
     api_objects:
       action_plugin: holdfast.raft.raft_info
     audit_devices:
+      action_plugin: holdfast.raft.raft_info
+    migration_canaries:
+      action_plugin: holdfast.raft.raft_info
+    migration_check:
+      action_plugin: holdfast.raft.raft_info
+    migration_proof:
       action_plugin: holdfast.raft.raft_info
     raft_autopilot:
       action_plugin: holdfast.raft.raft_info

@@ -14,8 +14,10 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import http.client
 import json
 import re
+import socket
 import ssl
 import time
 import traceback
@@ -231,6 +233,49 @@ class Client:
             if start is not None and not isinstance(body, bytes) and body is not None:
                 body.seek(start)
         raise Unreachable(f"{self._where(path)} redirects more than {MAX_REDIRECTS} times; check api_addr of the servers")
+
+
+class BulkConnection:
+    """One connection for very many small requests, which costs a fraction of the processor time of `Client`.
+
+    It knows no redirects, proxies or rate limits. The caller repeats a request with `Client` if the response is not a plain answer.
+    """
+
+    def __init__(self, url: str, settings: Settings) -> None:
+        self._url, self._settings = urlsplit(url), settings
+        self._usable = not (settings.use_proxy or settings.refuses(url))
+        self._open: http.client.HTTPConnection | None = None
+
+    def request(self, method: str, path: str, body: bytes | None) -> tuple[int, bytes]:
+        """Return the status and body of the response, or the status 0 if there is none."""
+        if self._usable:
+            try:
+                self._open = self._open or self._connect()
+                self._open.request(method, f"{self._url.path}/v1/{path}", body, _headers(self._settings))
+                response = self._open.getresponse()
+                return response.status, response.read()
+            except (OSError, ValueError, http.client.HTTPException):
+                self.close()
+        return 0, b""
+
+    def close(self) -> None:
+        if self._open:
+            self._open.close()
+        self._open = None
+
+    def _connect(self) -> http.client.HTTPConnection:
+        settings, secure = self._settings, self._url.scheme == "https"
+        host, port = self._url.hostname or "", self._url.port or (443 if secure else 80)
+        connection = http.client.HTTPConnection(host, port)
+        connection.auto_open = 0  # It would reconnect without TLS.
+        stream = socket.create_connection((host, port), settings.timeout)
+        stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if secure:
+            context = _context(settings)
+            context.check_hostname = settings.validate_certs
+            stream = context.wrap_socket(stream, server_hostname=settings.tls_server_name or host)
+        connection.sock = stream
+        return connection
 
 
 def _pause(asked: str) -> float:

@@ -1,0 +1,163 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The checks of the old cluster before a move, as far as its API shows them."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import POLICIES, is_versioned, mounts_of, policy_names
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Json, Reader
+
+DEFAULT_TTL_S = 768 * 3600
+NEEDS = {
+    "auth/token/accessors/": ("list", "sudo"),
+    "auth/token/create": ("update", "sudo"),
+    "sys/audit": ("read", "sudo"),
+    "sys/storage/raft/snapshot": ("read",),
+}
+_STRING = r'"(?:[^"\\\n]|\\.)*"'
+_COMMENT = re.compile(rf"({_STRING})|#[^\n]*|//[^\n]*|/\*.*?\*/", re.DOTALL)
+
+
+def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
+    """Return the line and the word of everything in a policy that OpenBao cannot parse."""
+    text = _COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), policy)
+    found = [(match.start(), match[1]) for match in re.finditer(rf'\b({"|".join(tables.OPENBAO_UNKNOWN_KEYS)})"?\s*[=:]', text)]
+    for listed in re.finditer(r'\bcapabilities"?\s*[=:]\s*\[[^\]]*', text):
+        words = re.finditer(f'"({"|".join(tables.OPENBAO_UNKNOWN_CAPABILITIES)})"', listed[0])
+        found += [(listed.start() + word.start(), word[1]) for word in words]
+    return [(text.count("\n", 0, place) + 1, word) for place, word in sorted(found)]
+
+
+def token_refusal(token: Json) -> str:
+    """Return why the token, as lookup-self describes it, cannot be used for a move, or ""."""
+    if token.get("num_uses") or token.get("type") == "batch":
+        return "The token of this run is a batch token or has a limited number of uses, so it would not last. Use a root token."
+    return ""
+
+
+class Check:
+    """The report on moving one cluster to the product `to`."""
+
+    def __init__(self, reader: Reader, to: str, leave_behind: t.Iterable[str]) -> None:
+        self._reader, self._to = reader, to
+        self._accepted = {name.strip("/") for name in leave_behind}
+        self._refusals: list[str] = []
+        self._notes: list[str] = []
+        self._left_behind: list[dict[str, t.Any]] = []
+
+    def report(self) -> dict[str, t.Any]:
+        """Run the checks, and return the report in the form of the converter's."""
+        reader = self._reader
+        self._token()
+        seal, mounts, policies = reader.leader.get("sys/seal-status").body, mounts_of(reader), policy_names(reader)
+        self._server(seal)
+        if (reader.product, self._to) == ("vault", "openbao"):
+            self._plugins()
+            self._policies(policies)
+            self._mounts(mounts)
+        files = [device["options"].get("file_path") or device["options"].get("path") for device in self._file_devices()]
+        return {
+            "ok": not self._refusals,
+            "from": {"product": reader.product, "version": reader.node.version},
+            "to": self._to,
+            "seal": seal.get("type"),
+            "moves": self._moves(mounts, policies),
+            "left_behind": self._left_behind,
+            "remove_after": [entry["name"] for entry in self._left_behind if entry["accepted"]],
+            "refusals": self._refusals,
+            "audit_files": sorted({file for file in files if file and file not in ("stdout", "stderr", "discard")}),
+            "notes": self._notes,
+        }
+
+    def _file_devices(self) -> list[Json]:
+        return [device for device in self._reader.get("sys/audit").values() if device["type"] == "file" and device.get("options")]
+
+    def _token(self) -> None:
+        token = self._reader.get("auth/token/lookup-self")
+        if refusal := token_refusal(token):
+            self._refusals.append(refusal)
+        try:
+            capabilities.check(self._reader.leader, NEEDS)
+        except Forbidden as exc:
+            self._refusals.append(f"The token of this run cannot make the move ({exc}). Use a root token.")
+        if token.get("ttl"):
+            self._notes.append(f"The token of this run expires in {token['ttl'] // 60} minutes. It must last until the move has ended.")
+
+    def _server(self, seal: Json) -> None:
+        if seal.get("storage_type") != "raft":
+            self._refusals.append(
+                f"The old cluster has the storage {seal.get('storage_type')}, which has no snapshots. Move its data to Raft storage first."
+            )
+        if "+ent" in self._reader.node.version and self._to != "vault":
+            self._refusals.append("The old cluster runs Vault Enterprise. Only the data of the community edition can be moved.")
+        if seal.get("migration"):
+            self._refusals.append("The old cluster is in the middle of a seal migration. Finish that first.")
+        tuned, own = self._reader.get("sys/mounts/sys/tune"), self._reader.get("sys/mounts")["sys/"]["config"]
+        for setting in ("default_lease_ttl", "max_lease_ttl"):
+            if not own.get(setting) and tuned.get(setting) != DEFAULT_TTL_S:
+                self._notes.append(
+                    f"The old servers' configuration sets {setting} to {tuned.get(setting)} seconds. No snapshot holds that, so set it "
+                    "for the new servers too."
+                )
+
+    def _plugins(self) -> None:
+        for plugin in self._reader.get("sys/plugins/catalog").get("detailed") or ():
+            if not plugin.get("builtin"):
+                version = f" -version={plugin['version']}" if plugin.get("version") else ""
+                self._refusals.append(
+                    f"The catalogue has the external plugin {plugin['name']}, with which OpenBao cannot enable auth methods. Disable its "
+                    f"mounts, and run: vault plugin deregister{version} {plugin['type']} {plugin['name']}"
+                )
+
+    def _policies(self, names: t.Sequence[str]) -> None:
+        for name, policy in zip(names, self._reader.each(lambda name: self._reader.get(POLICIES + name), names)):
+            for line, word in unknown_to_openbao(policy["policy"]):
+                self._refusals.append(
+                    f"The policy {name} has {word} in line {line}. OpenBao cannot parse that, and would fail every request of its "
+                    "tokens. Remove it from the policy."
+                )
+
+    def _mounts(self, mounts: t.Mapping[str, Json]) -> None:
+        for path, mount in sorted(mounts.items()):
+            family, noun = ("auth", "auth method") if path.startswith("auth/") else ("secret", "secrets engine")
+            if mount["type"] not in tables.OPENBAO_TYPES[family]:
+                what = f"OpenBao has no {noun} of the type {mount['type']}."
+                self._left_behind.append({"name": path, "what": what, "accepted": path.strip("/") in self._accepted})
+            elif mount["type"] == "database":
+                self._connections(path)
+        if names := [entry["name"] for entry in self._left_behind if not entry["accepted"]]:
+            self._refusals.append(
+                f"OpenBao cannot serve {', '.join(names)}. To move without them, name them in leave_behind (in the playbooks: "
+                "holdfast_leave_behind)."
+            )
+        if unused := sorted(self._accepted - {entry["name"].strip("/") for entry in self._left_behind}):
+            self._notes.append(f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind.")
+
+    def _connections(self, mount: str) -> None:
+        for name in self._reader.keys(f"{mount}config/"):
+            plugin = self._reader.get(f"{mount}config/{name}").get("plugin_name")
+            if plugin not in tables.OPENBAO_TYPES["database"]:
+                self._refusals.append(
+                    f"The connection {mount}config/{name} uses {plugin}, which OpenBao lacks. Delete the connection first."
+                )
+
+    def _moves(self, mounts: t.Mapping[str, Json], policies: t.Sequence[str]) -> dict[str, int]:
+        reader, staying = self._reader, {entry["name"] for entry in self._left_behind}
+        moving = {path: mount for path, mount in mounts.items() if path not in staying}
+        engines = {path: mount for path, mount in moving.items() if not path.startswith("auth/")}
+        roots = [path + "metadata/" * is_versioned(mount) for path, mount in engines.items() if mount["type"] in ("kv", "generic")]
+        return {
+            "mounts": len(engines),
+            "auth_methods": len(moving) - len(engines),
+            "policies": len(policies),
+            "secrets": sum(len(reader.walk(root, reader.keys)) for root in roots),
+            "tokens": len(reader.keys("auth/token/accessors/")),
+        }

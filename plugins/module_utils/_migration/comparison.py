@@ -1,0 +1,148 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The comparison of two inventories, given the differences that a report announces. This module does no I/O."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import CAPABILITIES, POLICIES
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Inventory, Item, same
+
+CLOCK_TOLERANCE_S = 2  # The server tells its time in whole seconds.
+
+
+@dataclasses.dataclass(frozen=True)
+class Expected:
+    """The differences that a report announces.
+
+    - `left_behind`: mounts and areas that are not compared.
+    - `dropped`: tokens, users and roles that must not arrive.
+    - `kept_tokens`: the only tokens that may arrive, or None for all.
+    - `replaced`: the API paths of the policies that get the target's own text.
+    """
+
+    to: str = ""
+    left_behind: frozenset[str] = frozenset()
+    dropped: frozenset[str] = frozenset()
+    kept_tokens: frozenset[str] | None = None
+    replaced: frozenset[str] = frozenset()
+
+    @classmethod
+    def of(cls, report: t.Mapping[str, t.Any] | None) -> Expected:
+        """Read the report of the converter or of migration_check."""
+        report = report or {}
+        try:
+            kept = report.get("kept_tokens")
+            if report.get("to") not in (None, *tables.PRODUCTS):
+                raise TypeError
+            return cls(
+                report.get("to") or "",
+                frozenset(entry["name"] for entry in report.get("left_behind") or () if entry["accepted"]),
+                frozenset(entry["name"] for entry in report.get("log_in_again") or ()),
+                None if kept is None else frozenset(kept),
+                frozenset(POLICIES + name for name in report.get("replaced_policies") or ()),
+            )
+        except (KeyError, TypeError):
+            raise RaftError("report has an unknown form: pass the JSON report of the converter, or the result of migration_check") from None
+
+    def leaves(self, item: Item) -> bool:
+        """Return whether the object belongs to something that stays behind."""
+        return any(
+            name == item.owner or (name.endswith("/") and (item.name.startswith(name) or item.owner.startswith(name)))
+            for name in self.left_behind
+        )
+
+    def drops(self, item: Item) -> bool:
+        """Return whether the object must not arrive. A secret ID goes with its role."""
+        if item.kind == "token":
+            return item.name in self.dropped or (self.kept_tokens is not None and item.name not in self.kept_tokens)
+        if item.kind == "secret ID":
+            return not self.dropped.isdisjoint((item.name, *item.name.rsplit("/secret-id/", 1)))
+        return item.kind not in ("secret", "mount") and item.name in self.dropped
+
+
+def difference(kind: str, name: str, problem: str) -> dict[str, str]:
+    """Return an entry of the result `differences`."""
+    return {"kind": kind, "name": name, "problem": problem}
+
+
+class Comparison:
+    """The result of comparing two inventories at the time `now`.
+
+    - `counts`: the number of equal objects, by kind.
+    - `excused`: the number of objects that are not compared, by the reason.
+    - `one_sided`: the fields that were not compared because only one cluster returns them.
+    """
+
+    def __init__(self, old: Inventory, new: Inventory, expected: Expected, now: float) -> None:
+        self._expected, self._now, self._products = expected, now + CLOCK_TOLERANCE_S, (old.product, new.product)
+        self._lacking = {field for product in self._products for field in tables.LACKS_FIELDS[product] if old.product != new.product}
+        self.differences: list[dict[str, str]] = []
+        self.counts: t.Counter[str] = collections.Counter()
+        self.excused: t.Counter[str] = collections.Counter()
+        self.one_sided: set[str] = set()
+        self._changed_policies: set[str] = set()
+        before, after = ({(item.kind, item.name): item for item in inventory.items} for inventory in (old, new))
+        for key in sorted({*before, *after}, key=lambda key: (key[0] != "policy", key)):  # Tokens depend on the policies.
+            self._compare(before.get(key) or after[key], before.get(key), after.get(key))
+
+    def _compare(self, item: Item, old: Item | None, new: Item | None) -> None:
+        if excuse := self._excuse(item, old, new):
+            self.excused[excuse] += 1
+            return
+        if old is None or new is None:
+            problem = "is missing" if old else "exists only in the new cluster"
+        elif self._expected.drops(item):
+            problem = "has arrived, although the report says that it is dropped"
+        else:
+            fields = self._different_fields(old, new)
+            problem = f"differs in {', '.join(fields)}" if fields else ""
+        if not problem:
+            self.counts[item.kind] += 1
+            return
+        self.differences.append(difference(item.kind, item.name, problem))
+        if item.kind == "policy":
+            self._changed_policies.add(item.name[len(POLICIES) :])
+
+    def _excuse(self, item: Item, old: Item | None, new: Item | None) -> str:
+        """Return why an object is not compared, or ""."""
+        source, target = self._products
+        if self._expected.leaves(item) or (new is None and self._expected.drops(item)):
+            return "left behind"
+        if any(item.kind in tables.LACKS_KINDS[product] for product in self._products):
+            return "unknown to one product"
+        if item.name in self._expected.replaced and new:
+            return "replaced"
+        if old and new:
+            return ""
+        if source != target and item.name in tables.BUILT_IN.get(source if old else target, ()):
+            return "built in"
+        if item.kind == "audit device" and new:
+            return "added by the configuration"
+        return "expired" if old and self._has_expired(old, WHOLE) else ""
+
+    def _has_expired(self, item: Item, field: str) -> bool:
+        return field in item.expires and item.expires[field] <= self._now
+
+    def _different_fields(self, old: Item, new: Item) -> list[str]:
+        # A changed policy is reported once, and not again for each of its tokens. Lost identity policies change capabilities too.
+        explained = not self._changed_policies.isdisjoint(old.policies) or "identity_policies" in self._lacking.intersection(old.fields)
+        found = []
+        for field in sorted({*old.fields, *new.fields} - self._lacking):
+            before, after = old.fields.get(field), new.fields.get(field)
+            if same(before, after) or (not (before and after) and self._has_expired(old, field)):
+                continue
+            if field.startswith(CAPABILITIES) and (explained or POLICIES + field[len(CAPABILITIES) :] in self._expected.replaced):
+                continue
+            if old.exact or (before and after):
+                found.append(field)
+            else:
+                self.one_sided.add(f"{old.kind}: {field}")
+        return found

@@ -1,0 +1,141 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: migration_check
+short_description: Report what a move to another product would break
+version_added: 0.3.0
+description:
+  - Reads the old cluster through its API, and changes nothing. The task succeeds even if there are RV(refusals).
+  - From Vault to OpenBao, where no snapshot is converted, this is the whole report. It finds external plugins, policies that OpenBao
+    cannot parse, and mounts and database connections of types that OpenBao lacks.
+  - In every direction it checks what no snapshot shows, which is the storage, the edition, the servers' TTL settings and the task's token.
+  - The result can be passed to M(holdfast.raft.migration_proof) as its report.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.info_module
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+options:
+  to:
+    description: The product of the new cluster.
+    type: str
+    required: true
+    choices: [holdfast, openbao, vault]
+  leave_behind:
+    description: The API paths of the mounts that may stay behind, such as V(consul/) or V(auth/github/).
+    type: list
+    elements: str
+    default: []
+seealso:
+  - module: holdfast.raft.migration_proof
+"""
+
+EXAMPLES = r"""
+- name: Check whether Vault's data would work in OpenBao
+  holdfast.raft.migration_check:
+    url: https://10.0.0.1:8200
+    token_file: ~/.holdfast/init.json
+    to: openbao
+    leave_behind: [agent-registry/]
+  register: report
+  failed_when: report.refusals | length > 0
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+ok:
+  description: Whether there are no refusals.
+  returned: success
+  type: bool
+  sample: true
+from:
+  description: The product and version of the old cluster.
+  returned: success
+  type: dict
+  sample: {product: vault, version: 2.0.1}
+to:
+  description: The product of the new cluster.
+  returned: success
+  type: str
+  sample: openbao
+seal:
+  description: The type of the old cluster's seal.
+  returned: success
+  type: str
+  sample: shamir
+moves:
+  description: The numbers of objects in the old cluster, without the mounts in RV(left_behind).
+  returned: success
+  type: dict
+  sample: {mounts: 5, auth_methods: 2, policies: 4, secrets: 120, tokens: 9}
+left_behind:
+  description: The mounts that OpenBao cannot serve, and whether O(leave_behind) names them.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{name: consul/, what: OpenBao has no secrets engine of the type consul., accepted: true}]
+remove_after:
+  description: The API paths of the mounts to remove from the new cluster after the restore.
+  returned: success
+  type: list
+  elements: str
+  sample: [consul/, auth/github/]
+refusals:
+  description: The reasons why the move must not be made, each with its remedy.
+  returned: success
+  type: list
+  elements: str
+  sample: [The old cluster is in the middle of a seal migration. Finish that first.]
+audit_files:
+  description: The files of the audit devices. The new servers must be able to write them.
+  returned: success
+  type: list
+  elements: str
+  sample: [/var/log/vault/audit.log]
+notes:
+  description: Other things to know before the move.
+  returned: success
+  type: list
+  elements: str
+  sample: [The token of this run expires in 50 minutes. It must last until the move has ended.]
+"""
+
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import Check
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import PRODUCTS
+
+
+def run(module: AnsibleModule) -> dict[str, t.Any]:
+    with Reader(_module.cluster_of(module).leader()) as reader:
+        return {"changed": False, **Check(reader, module.params["to"], module.params["leave_behind"] or ()).report()}
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            "to": {"type": "str", "required": True, "choices": list(PRODUCTS)},
+            "leave_behind": {"type": "list", "elements": "str", "default": []},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()

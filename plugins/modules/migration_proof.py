@@ -1,0 +1,217 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: migration_proof
+short_description: Prove that a new cluster has the data of the old one
+version_added: 0.3.0
+description:
+  - Records an inventory of the old cluster through its API, and later compares the new cluster with it. The task fails on any difference,
+    and on anything that cannot be read. It reports names and counts, never values.
+  - It compares mounts and their settings, policies, every KV secret with its metadata and readable versions, AppRoles and their secret IDs,
+    users, token roles, tokens and their capabilities, and audit devices and their salts. Times may differ by less than a second.
+  - Between Vault and OpenBao it also compares entities, groups, quotas, PKI issuers, transit keys, and the roles of most other mounts.
+    It never reads a path that issues credentials.
+  - If M(holdfast.raft.migration_canaries) ran before the recording, the comparison also logs in with the canaries.
+  - Use the same token in both states. It must be allowed to read everything, as a root token is.
+notes:
+  - The API does not show passwords, private keys, deleted versions, leases or the cubbyholes of other tokens, so they are not compared.
+  - A token that expires before the comparison is not a difference. Its child tokens are, because the API does not show a token's parent.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+attributes:
+  check_mode:
+    support: full
+    details:
+      - Reads the cluster, but writes no file and does not log in with the canaries.
+  diff_mode:
+    support: none
+  idempotent:
+    support: partial
+    details:
+      - V(recorded) always writes the file.
+options:
+  state:
+    description: V(recorded) writes the inventory of the old cluster. V(compared) compares the new cluster with it.
+    type: str
+    required: true
+    choices: [recorded, compared]
+  path:
+    description: The file of the inventory, which gets the mode 0600. It holds names and expiry times, and an HMAC in place of each value.
+    type: path
+    required: true
+  run_id:
+    description: The text that identifies the move. The key of the HMACs is derived from it and the task's token.
+    type: str
+    required: true
+  report:
+    description:
+      - The JSON report of C(holdfast operator raft snapshot convert), or the result of M(holdfast.raft.migration_check).
+      - What it leaves behind or replaces is not a difference. A token, user or role that it drops must not exist in the new cluster.
+    type: dict
+seealso:
+  - module: holdfast.raft.migration_check
+  - module: holdfast.raft.migration_canaries
+"""
+
+EXAMPLES = r"""
+- name: Record the old cluster
+  holdfast.raft.migration_proof:
+    url: https://old.example.com:8200
+    token_file: ~/.holdfast/old.json
+    state: recorded
+    path: ~/.holdfast/inventory.json
+    run_id: move-1
+  delegate_to: localhost
+
+- name: Compare the new cluster with it
+  holdfast.raft.migration_proof:
+    url: https://new.example.com:8200
+    token_file: ~/.holdfast/old.json
+    state: compared
+    path: ~/.holdfast/inventory.json
+    run_id: move-1
+    report: "{{ report }}"
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+counts:
+  description: The number of objects that were recorded or found equal, by kind.
+  returned: when the cluster was read
+  type: dict
+  sample: {mount: 9, policy: 4, secret: 120, token: 3, canary: 3}
+differences:
+  description: The first 1,000 differences, one for each object. The name of a token is its accessor.
+  returned: when the cluster was read
+  type: list
+  elements: dict
+  sample: [{kind: secret, name: kv/app/db, problem: differs in value of version 2}]
+settings_only:
+  description: The mounts whose settings were compared, but not their contents.
+  returned: when the cluster was read
+  type: list
+  elements: str
+  sample: [openldap/]
+not_compared:
+  description: The number of objects that were not compared, by the reason.
+  returned: when O(state=compared) and the cluster was read
+  type: dict
+  sample: {left behind: 2, expired: 1}
+fields_not_compared:
+  description: The fields that only one of Vault and OpenBao returns, for objects that holdfast does not have.
+  returned: when O(state=compared) and the cluster was read
+  type: list
+  elements: str
+  sample: ["role: serial_number_source"]
+"""
+
+import collections
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import record
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import Canaries, derive
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import token_refusal
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.comparison import Comparison, Expected, difference
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+
+MAX_RETURNED, MAX_IN_MESSAGE = 1000, 10
+
+
+def unreadable(survey: Survey) -> list[dict[str, str]]:
+    """Return a difference for each path that could not be read."""
+    return [difference("path", path, reason) for path, reason in sorted(survey.unreadable.items())]
+
+
+def conclude(differences: list[dict[str, str]], problem: str, advice: str, **result: t.Any) -> dict[str, t.Any]:
+    """Return the result, or raise RaftError with it if there are differences."""
+    if not differences:
+        return {**result, "differences": []}
+    kinds = ", ".join(f"{kind}: {count}" for kind, count in collections.Counter(entry["kind"] for entry in differences).items())
+    names = "; ".join(" ".join(entry.values()) for entry in differences[:MAX_IN_MESSAGE])
+    more = f"; and {len(differences) - MAX_IN_MESSAGE} more" if len(differences) > MAX_IN_MESSAGE else ""
+    raise RaftError(f"{problem} ({kinds}): {names}{more}. {advice}", **result, differences=differences[:MAX_RETURNED])
+
+
+def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expected: Expected) -> dict[str, t.Any]:
+    survey = Survey(reader, hasher, [reader.product, expected.to or reader.product], expected.left_behind)
+    inventory = survey.take()
+    result = conclude(
+        unreadable(survey),
+        "the old cluster cannot be read completely",
+        "Nothing was recorded. Use a root token, and look up any other error in the server's log",
+        counts=dict(collections.Counter(item.kind for item in inventory.items)),
+        settings_only=inventory.settings_only,
+    )
+    inventory.canaries = Canaries(reader.leader, module.params["run_id"]).exist()
+    if not module.check_mode:
+        record.save(inventory, module.params["path"])
+    return {**result, "changed": True}
+
+
+def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expected: Expected) -> dict[str, t.Any]:
+    old = record.load(module.params["path"])
+    if old.key_check != hasher.check:
+        raise Refused(f"{module.params['path']} was recorded with another token or run_id: use the same ones as for state=recorded")
+    survey = Survey(reader, hasher, [old.product, reader.product], expected.left_behind)
+    new = survey.take()
+    comparison = Comparison(old, new, expected, reader.now())
+    differences = unreadable(survey) + comparison.differences
+    if old.canaries and not module.check_mode:
+        failures = Canaries(reader.leader, module.params["run_id"]).failures()
+        differences += [difference("canary", name, problem) for name, problem in failures.items()]
+        comparison.counts["canary"] = 3 - len(failures)
+    return conclude(
+        differences,
+        "the new cluster differs from the old one",
+        "Do not use the new cluster",
+        changed=False,
+        counts=dict(comparison.counts),
+        settings_only=sorted(set(old.settings_only) & set(new.settings_only)),
+        not_compared=dict(comparison.excused),
+        fields_not_compared=sorted(comparison.one_sided),
+    )
+
+
+def run(module: AnsibleModule) -> dict[str, t.Any]:
+    expected, cluster = Expected.of(module.params["report"]), _module.cluster_of(module)
+    hasher = record.Hasher(derive(cluster.settings.token, module.params["run_id"], "inventory"))
+    with Reader(cluster.leader()) as reader:
+        if refusal := token_refusal(reader.get("auth/token/lookup-self")):
+            raise Refused(refusal)
+        return (recorded if module.params["state"] == "recorded" else compared)(module, reader, hasher, expected)
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            "state": {"type": "str", "required": True, "choices": ["recorded", "compared"]},
+            "path": {"type": "path", "required": True},
+            "run_id": {"type": "str", "required": True},
+            "report": {"type": "dict"},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()
