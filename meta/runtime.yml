@@ -6,7 +6,10 @@ action_groups:
     - acl_policy
     - api_objects
     - audit_devices
+    - migration_canaries
+    - migration_check
     - migration_convert
+    - migration_proof
     - migration_target
     - raft_autopilot
     - raft_bootstrap
@@ -33,7 +36,13 @@ plugin_routing:
       action_plugin: holdfast.raft.raft_info
     audit_devices:
       action_plugin: holdfast.raft.raft_info
+    migration_canaries:
+      action_plugin: holdfast.raft.raft_info
+    migration_check:
+      action_plugin: holdfast.raft.raft_info
     migration_convert:
+      action_plugin: holdfast.raft.raft_info
+    migration_proof:
       action_plugin: holdfast.raft.raft_info
     migration_target:
       action_plugin: holdfast.raft.raft_info
