@@ -104,7 +104,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**seen, "changed": False, "done": []}
         # If the inspection has shown that the archive is needed, the host is not asked again.
         done = seen if seen.get("archive_for") and not dry else self._call(arguments, task_vars)
-        if done.get("archive_for") and not dry:
+        if "archive_for" in done and not dry:  # It is empty for a release file, which has one platform.
             given["path"] = self._upload(packages.built(done["archive_for"]).path)
             given["supervisor"] = self._upload(SUPERVISOR) if package.release else ""
             done = self._call(arguments, task_vars)
