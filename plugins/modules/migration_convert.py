@@ -62,6 +62,9 @@ options:
   seal_key_file:
     description: The file with the key of the C(static) seal.
     type: path
+seealso:
+  - module: holdfast.raft.migration_proof
+  - module: holdfast.raft.raft_snapshot
 """
 
 EXAMPLES = r"""

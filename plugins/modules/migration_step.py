@@ -31,6 +31,9 @@ options:
     type: str
     choices: [plan, save, restore, unseal, prove, release, end]
     required: true
+seealso:
+  - module: holdfast.raft.migration_proof
+  - module: holdfast.raft.raft_snapshot
 """
 
 EXAMPLES = r"""

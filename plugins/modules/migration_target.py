@@ -34,6 +34,9 @@ options:
     type: list
     elements: str
     default: []
+seealso:
+  - module: holdfast.raft.migration_proof
+  - module: holdfast.raft.raft_snapshot
 """
 
 EXAMPLES = r"""
