@@ -13,13 +13,13 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-# Each stage is recorded before the first change that it allows.
+# Each stage is recorded before the first change that depends on it.
 Stage = t.Literal[
     "none",
     "begun",  # The old cluster serves, and may have canaries.
     "stopping",  # Some old servers may be stopped. The others may have accepted writes, so the snapshot cannot be trusted later.
     "stopped",  # All old servers are stopped. From here on, the new cluster may have the data.
-    "restored",  # The new cluster has the data, and its stored keys are the old cluster's.
+    "restored",  # The new cluster has the data and may serve, so it is never restored again. Its stored keys may still be its own.
     "proven",
     "done",
     "cancelling",  # The run goes back, and the new cluster is still empty.
@@ -36,7 +36,8 @@ BACK: dict[Stage, Stage] = {"begun": "cancelling", "stopping": "cancelling", **d
 class Record:
     """The progress of the migration into one cluster. It holds no secret.
 
-    `index` is the snapshot's Raft index, `report` says what moves, and `fault` is the reason why the run goes back.
+    `index` is the snapshot's Raft index, and `late_entries` counts the old cluster's log entries after it. `report` says what moves,
+    and `fault` is the reason why the run goes back.
     """
 
     stage: Stage = "none"
@@ -46,7 +47,7 @@ class Record:
     target: str = ""
     index: int = 0
     report: dict[str, t.Any] = dataclasses.field(default_factory=dict)
-    warnings: list[str] = dataclasses.field(default_factory=list)
+    late_entries: int = 0
     fault: str = ""
 
     @classmethod

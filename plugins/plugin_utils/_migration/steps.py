@@ -118,9 +118,8 @@ class Migration:
         # The inventory comes second, so that the proof notices a write that the snapshot has missed.
         for _attempt in range(SNAPSHOT_ATTEMPTS):
             found.index = clusters.on_old("raft_snapshot", path=self._snapshot, force=True, allow_ephemeral=True)["index"]
-            before = self._index()
             clusters.on_old("migration_proof", state="recorded", path=self._inventory, run_id=found.run_id, report=found.report)
-            if self._index() == before:
+            if self._index() <= found.index:
                 break
         self._advance("stopping")
         record.write(self._old.paths.out_of_service, found.run_id)
@@ -137,10 +136,7 @@ class Migration:
         self._require_stopped(self._old, "Stop it, and run again")
         if found.stage == "stopping":
             last = max(int(self._old.hostvars[host]["_hf_stopped"]["last_index"]) for host in self._old.wanted)
-            late = (
-                f"the old cluster logged {last - found.index} entries after the snapshot. If any were writes of clients, they did not move"
-            )
-            found.warnings = [f"WARNING: {late}"] if last > found.index else []
+            found.late_entries = max(0, last - found.index)
         with self._or_go_back():
             if self._converts and found.stage == "stopping":
                 report = self._clusters.convert(self._snapshot, found.target, dest=self._converted, run_id=found.run_id)
@@ -170,32 +166,32 @@ class Migration:
             seal_key_file=new.seal_key or None,
             wait_timeout=new.variables.number("holdfast_restore_timeout", 600),
         )
-        if not result.get("failed"):
-            return plan
-        if not result.get("needs_restart"):
+        restarting = new.wanted if result.get("needs_restart") else []
+        if restarting:
+            # A server seals itself when it has the restored data. Restarted earlier, it would still need its own keys.
+            self._wait(new, "to receive the snapshot", lambda nodes: all(node["sealed"] for node in nodes))
+        elif result.get("failed"):
             raise RaftError(result["msg"])
-        # A server seals itself when it has the restored data. Restarted earlier, it would still need its own keys.
-        self._wait(new, "to receive the snapshot", lambda nodes: all(node["sealed"] for node in nodes))
-        return {**plan, "stopping": new.wanted, "starting": new.wanted}
+        self._advance("restored")
+        return {"stopping": restarting, "starting": restarting}
 
     def unseal(self) -> PlanResult:
-        """Unseal the new cluster with the old cluster's keys."""
-        if self._record.stage in ("stopped", "restored", "proven"):
+        """Unseal the new cluster with the old cluster's keys, and plan the replacement of its stored keys."""
+        if self._record.stage in ("restored", "proven"):
             with self._or_go_back():
                 self._open(self._new)
-        return {"keys_due": self._record.stage == "stopped"}
+        return {**restore.restore(self._new, self._clusters.on_new, {}), "keys_due": True} if self._record.stage == "restored" else {}
 
     def prove(self) -> PlanResult:
         """Compare the new cluster with the inventory of the old one. If the run goes back, have the new cluster stopped."""
         found, said = self._record, []
-        if found.stage in ("stopped", "restored"):
-            self._advance("restored")
+        if found.stage == "restored":
             with self._or_go_back():
                 self._clusters.on_copy("migration_target", remove=found.report.get("remove_after") or [])
                 proof = self._clusters.on_copy(
                     "migration_proof", state="compared", path=self._inventory, run_id=found.run_id, report=found.report
                 )
-                said = [f"equal in both clusters: {', '.join(f'{count} {name}' for name, count in proof['counts'].items())}"]
+                said = [f"equal in both clusters ({', '.join(f'{name}: {count}' for name, count in proof['counts'].items())})"]
                 self._advance("proven")
         if found.stage != "returning":
             return {"said": said}
@@ -239,7 +235,7 @@ class Migration:
         return [
             f"the cluster {new.name} has taken over, with the keys of {old.name}, which is stopped and disabled",
             *conversion.describe(self._record.report),
-            *self._record.warnings,
+            f"note: Raft log entries after the snapshot, which did not move: {self._record.late_entries}. Servers write a few themselves",
             f"point the clients to {', '.join(new.api()['url'])}, with the CA {new.paths.certificates.trusted or 'of the system'}",
             f"to go back, without the writes since now: {command_line.command(back, new.variables.text('playbook_dir'), sources)}",
         ]
