@@ -20,10 +20,12 @@
 
     - name: Give the old cluster's hosts their own plan
       ansible.builtin.set_fact:
-        holdfast_plan: "{{ holdfast_plan.old_plan }}"
-      delegate_to: "{{ item }}"
+        holdfast_plan: "{{ item[1] }}"
+      delegate_to: "{{ item[0] }}"
       delegate_facts: true
-      loop: "{{ holdfast_plan.old_plan.wanted }}"
+      loop: "{{ holdfast_plan.old_plan.wanted | product([holdfast_plan.old_plan]) | list }}"  # Later items would see the new fact.
+      loop_control:
+        label: "{{ item[0] }}"
 
 # From here on no other run on this machine changes either cluster.
 - name: Inspect the hosts of both clusters
