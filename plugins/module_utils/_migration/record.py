@@ -61,7 +61,7 @@ def seconds(value: object) -> float | None:
     if int(match[1]) < 1970 or not 1 <= int(match[2]) <= 12:
         return 0.0
     offset = int(f"{match[8]}1") * (int(match[9]) * 3600 + int(match[10]) * 60) if match[8] else 0
-    return calendar.timegm([int(part) for part in match.groups()[:6]]) + float(match[7] or 0) - offset
+    return calendar.timegm(tuple(map(int, match.groups()[:6]))) + float(match[7] or 0) - offset
 
 
 class Hasher:
