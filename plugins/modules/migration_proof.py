@@ -193,7 +193,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     expected, cluster = Expected.of(module.params["report"]), _module.cluster_of(module)
     hasher = record.Hasher(derive(cluster.settings.token, module.params["run_id"], "inventory"))
     with Reader(cluster.leader()) as reader:
-        if refusal := token_refusal(reader.get("auth/token/lookup-self")):
+        if refusal := token_refusal(reader):
             raise Refused(refusal)
         return (recorded if module.params["state"] == "recorded" else compared)(module, reader, hasher, expected)
 

@@ -195,6 +195,11 @@ def test_what_cannot_be_read_is_never_equal(server: SingleServer, tmp_path: path
     limited = call(server, "auth/token/create", {"policies": ["prover"], "num_uses": 9})["auth"]["client_token"]
     with pytest.raises(ModuleFailed, match="limited number of uses"):
         proof(server, "recorded", tmp_path / "other", token=limited)
+    if product(server.program) != "vault":
+        paged = 'path "hidden/*" { capabilities = ["read", "list"], pagination_limit = 1 }'
+        call(server, "sys/policies/acl/prover", {"policy": everything + paged})
+        with pytest.raises(ModuleFailed, match="shortens the lists"):
+            proof(server, "recorded", tmp_path / "other", token=token)
 
 
 def fill_more(server: SingleServer) -> None:

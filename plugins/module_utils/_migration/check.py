@@ -22,6 +22,7 @@ NEEDS = {
     "sys/audit": ("read", "sudo"),
     "sys/storage/raft/snapshot": ("read",),
 }
+LIST_LIMITS = ("pagination_limit", "list_scan_response_keys_filter_path")
 _STRING = r'"(?:[^"\\\n]|\\.)*"'
 _COMMENT = re.compile(rf"({_STRING})|#[^\n]*|//[^\n]*|/\*.*?\*/", re.DOTALL)
 
@@ -36,10 +37,14 @@ def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
     return [(text.count("\n", 0, place) + 1, word) for place, word in sorted(found)]
 
 
-def token_refusal(token: Json) -> str:
-    """Return why the token, as lookup-self describes it, cannot be used for a move, or ""."""
+def token_refusal(reader: Reader) -> str:
+    """Return why the task's token cannot be used for a move, or ""."""
+    token = reader.get("auth/token/lookup-self")
     if token.get("num_uses") or token.get("type") == "batch":
         return "The token of this run is a batch token or has a limited number of uses, so it would not last. Use a root token."
+    for name in sorted({*token["policies"], *(token.get("identity_policies") or ())} - {"root"}):
+        if any(key in reader.find(POLICIES + name).get("policy", "") for key in LIST_LIMITS):
+            return f"The policy {name} shortens the lists that this token gets, which could hide differences. Use a root token."
     return ""
 
 
@@ -81,15 +86,14 @@ class Check:
         return [device for device in self._reader.get("sys/audit").values() if device["type"] == "file" and device.get("options")]
 
     def _token(self) -> None:
-        token = self._reader.get("auth/token/lookup-self")
-        if refusal := token_refusal(token):
+        if refusal := token_refusal(self._reader):
             self._refusals.append(refusal)
         try:
             capabilities.check(self._reader.leader, NEEDS)
         except Forbidden as exc:
             self._refusals.append(f"The token of this run cannot make the move ({exc}). Use a root token.")
-        if token.get("ttl"):
-            self._notes.append(f"The token of this run expires in {token['ttl'] // 60} minutes. It must last until the move has ended.")
+        if ttl := self._reader.get("auth/token/lookup-self").get("ttl"):
+            self._notes.append(f"The token of this run expires in {ttl // 60} minutes. It must last until the move has ended.")
 
     def _server(self, seal: Json) -> None:
         if seal.get("storage_type") != "raft":
