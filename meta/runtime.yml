@@ -6,6 +6,11 @@ action_groups:
     - acl_policy
     - api_objects
     - audit_devices
+    - migration_canaries
+    - migration_check
+    - migration_convert
+    - migration_proof
+    - migration_target
     - raft_autopilot
     - raft_bootstrap
     - raft_dump
@@ -30,6 +35,16 @@ plugin_routing:
     api_objects:
       action_plugin: holdfast.raft.raft_info
     audit_devices:
+      action_plugin: holdfast.raft.raft_info
+    migration_canaries:
+      action_plugin: holdfast.raft.raft_info
+    migration_check:
+      action_plugin: holdfast.raft.raft_info
+    migration_convert:
+      action_plugin: holdfast.raft.raft_info
+    migration_proof:
+      action_plugin: holdfast.raft.raft_info
+    migration_target:
       action_plugin: holdfast.raft.raft_info
     raft_autopilot:
       action_plugin: holdfast.raft.raft_info
