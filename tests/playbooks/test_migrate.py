@@ -34,6 +34,8 @@ def clusters(tmp_path: pathlib.Path, archive: str) -> t.Iterator[Clusters]:
     def describe(old: str, new: str, servers: int = 1, **of_old: t.Any) -> Pair:
         sides.append(Side(tmp_path, "old", program(old), servers, archive, **of_old))
         sides.append(Side(tmp_path, "holdfast", program(new), servers, archive))
+        if (old, new) == ("vault", "bao"):
+            sides[1].variables["holdfast_leave_behind"] = "agent-registry/"  # Vault 2 has this mount from the start.
         return Pair(tmp_path, *sides)
 
     yield describe
@@ -89,8 +91,9 @@ def test_the_traps_of_vault_to_openbao_are_refused(clusters: Clusters, tmp_path:
 
 @pytest.mark.live
 @pytest.mark.gate
-def test_a_killed_run_goes_on(clusters: Clusters) -> None:
-    pair = clusters("live", "holdfast")
+@pytest.mark.parametrize(("old", "new", "servers"), [("live", "holdfast", 1), ("vault", "bao", 3)])
+def test_a_killed_run_goes_on(clusters: Clusters, old: str, new: str, servers: int) -> None:
+    pair = clusters(old, new, servers, **ONE_KEY)
     pair.build()
     pair.kill("Stop servers", *MOVE)
     pair.old.call("POST", "app/data/late", data={"v": "late"})
@@ -107,8 +110,9 @@ def test_a_killed_run_goes_on(clusters: Clusters) -> None:
 
 @pytest.mark.live
 @pytest.mark.gate
-def test_a_difference_puts_the_old_cluster_back(clusters: Clusters) -> None:
-    pair = clusters("holdfast", "live")
+@pytest.mark.parametrize(("old", "new"), [("holdfast", "live"), ("vault", "bao")])
+def test_a_difference_puts_the_old_cluster_back(clusters: Clusters, old: str, new: str) -> None:
+    pair = clusters(old, new, **ONE_KEY)
     pair.build()
     pair.kill("Fill the new cluster", *MOVE)
     assert "is still empty" in pair.run(*BACK)
