@@ -35,7 +35,7 @@ _USERS = "user/"
 _HASH = "PasswordHash"
 _INVALID = "invalid username or password"
 _NO_PASSWORD = "must provide either password or password_hash"  # noqa: S105
-_SETTINGS = TokenSettings(policies="Policies", ttl="TTL", max_ttl="MaxTTL", bound_cidrs="BoundCIDRs")
+SETTINGS = TokenSettings(policies="Policies", ttl="TTL", max_ttl="MaxTTL", bound_cidrs="BoundCIDRs")
 _NAME = frozenset({"username"})
 _POLICIES = ("token_policies", "policies")
 _PASSWORD = (
@@ -76,7 +76,7 @@ class Userpass(AuthMethod):
             raise invalid_credentials(_INVALID)
         if not right:
             raise WrongCredentials(_INVALID)
-        who = _SETTINGS.authentication(user, request.address, name, {"username": name})
+        who = SETTINGS.authentication(user, request.address, name, {"username": name})
         if who.bound_cidrs and not networks.holds(who.bound_cidrs, request.address):
             raise denied()
         return LoginResponse(who=who)
@@ -90,9 +90,9 @@ class Userpass(AuthMethod):
         user = await self._user(name)
         if user is None:
             raise ApiError(400, f'failed to renew entry: user "{name}" does not exist during renewal')
-        if {*policy_names(_SETTINGS.shown(user)["token_policies"]), "default"} != {*token.policies, "default"}:
+        if {*policy_names(SETTINGS.shown(user)["token_policies"]), "default"} != {*token.policies, "default"}:
             raise ApiError(400, "failed to renew entry: policies have changed, not renewing")
-        return _SETTINGS.lifetime(user)
+        return SETTINGS.lifetime(user)
 
     async def _exists(self, request: AuthRequest) -> bool:
         return await self._user(request.params["username"]) is not None
@@ -102,7 +102,7 @@ class Userpass(AuthMethod):
 
     async def _read(self, request: AuthRequest) -> Response | None:
         user = await self._user(request.params["username"])
-        return None if user is None else Response(_SETTINGS.shown(user))
+        return None if user is None else Response(SETTINGS.shown(user))
 
     async def _delete(self, request: AuthRequest) -> None:
         await self._view.transaction({}, {}, (_USERS + request.params["username"],))
@@ -131,8 +131,8 @@ class Userpass(AuthMethod):
             request.check_exists(user is not None)
             if user is None and not (create and hashed):
                 raise ApiError(400, _NO_PASSWORD if create else "username does not exist")
-            user = user or _SETTINGS.new()
-            _SETTINGS.apply(user, settings)
+            user = user or SETTINGS.new()
+            SETTINGS.apply(user, settings)
             if hashed:
                 user[_HASH] = base64.b64encode(hashed).decode()
             await self._view.transaction({key: version}, {key: encode(user)})
@@ -149,7 +149,7 @@ class Userpass(AuthMethod):
             "users/:username",
             {READ: _read, UPDATE: _write, DELETE: _delete},
             "Write a user, read its settings, or remove it.",
-            parameters=(*_PASSWORD, *_SETTINGS.parameters),
+            parameters=(*_PASSWORD, *SETTINGS.parameters),
             caseless=_NAME,
             exists=_exists,
         ),
@@ -164,7 +164,7 @@ class Userpass(AuthMethod):
             "users/:username/policies",
             {UPDATE: _write_policies},
             "Change the policies of a user.",
-            parameters=tuple(item for item in _SETTINGS.parameters if item.name in _POLICIES),
+            parameters=tuple(item for item in SETTINGS.parameters if item.name in _POLICIES),
             caseless=_NAME,
         ),
     )

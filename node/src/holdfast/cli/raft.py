@@ -10,6 +10,7 @@ import click
 
 from holdfast.cli import stdio
 from holdfast.cli.client import Client
+from holdfast.cli.convert import convert
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import exported, key_value, show, table
@@ -158,12 +159,13 @@ raft.add_command(recover)
 
 @raft.group("snapshot", short_help="Save and restore snapshots.")
 def snapshot() -> None:
-    """Save, restore and inspect snapshots."""
+    """Save, restore, inspect and convert snapshots."""
 
 
 snapshot.add_command(save)
 snapshot.add_command(restore)
 snapshot.add_command(inspect_file)
+snapshot.add_command(convert)
 
 
 @raft.group("autopilot", short_help="Show cluster health and configure autopilot.")

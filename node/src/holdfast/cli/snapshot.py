@@ -78,10 +78,11 @@ def save(client: Client, file: Path) -> None:
     special = file.exists() and not file.is_file()
     try:
         if special:
-            with file.open("wb") as out:
-                verified = _download(client, out)
+            with file.open("wb") as device:
+                verified = _download(client, device)
         else:
-            verified = _save_whole(client, Path(os.path.realpath(file)))
+            with replacing(Path(os.path.realpath(file))) as out:
+                verified = _download(client, out)
     except OSError as error:
         raise click.ClickException(f"cannot write {file}: {error.strerror}") from None
     except SnapshotError as error:
@@ -97,20 +98,20 @@ def _download(client: Client, out: BinaryIO) -> Verified:
     return inspection.verify(_counted(pieces, length), out.write)
 
 
-def _save_whole(client: Client, file: Path) -> Verified:
-    """Save the snapshot atomically in a regular file with mode 0600."""
+@contextlib.contextmanager
+def replacing(file: Path) -> Iterator[BinaryIO]:
+    """Yield a new file with mode 0600, which atomically replaces the regular file `file` unless the block fails."""
     temporary = file.with_name(f".{file.name}.{os.getpid()}.part")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         with os.fdopen(descriptor, "wb") as out:
-            verified = _download(client, out)
+            yield out
             out.flush()
             os.fsync(out.fileno())
         temporary.replace(file)
         _sync_directory(file.parent)
     finally:
         temporary.unlink(missing_ok=True)
-    return verified
 
 
 def _sync_directory(path: Path) -> None:
@@ -121,7 +122,7 @@ def _sync_directory(path: Path) -> None:
         os.close(descriptor)
 
 
-def _open(file: Path) -> BinaryIO:
+def open_snapshot(file: Path) -> BinaryIO:
     """Open a snapshot file. Input from a pipe is copied to a private temporary file, because it is read more than once."""
     try:
         source: BinaryIO = file.open("rb")
@@ -152,7 +153,7 @@ def _checked(file: Path, source: BinaryIO) -> Verified:
 def restore(client: Client, file: Path, force: bool) -> None:
     """Replace all data of the cluster with the snapshot in FILE, which is verified before anything is sent."""
     path = "sys/storage/raft/snapshot-force" if force else "sys/storage/raft/snapshot"
-    with _open(file) as source, contextlib.ExitStack() as stack:
+    with open_snapshot(file) as source, contextlib.ExitStack() as stack:
         _checked(file, source)
         source.seek(0)
         upload: Any = source
@@ -173,7 +174,7 @@ def restore(client: Client, file: Path, force: bool) -> None:
 @format_option
 def inspect_file(file: Path, depth: int, form: str) -> None:
     """Verify FILE and show its index, servers, and the number and size of keys below each prefix."""
-    with _open(file) as source:
+    with open_snapshot(file) as source:
         try:
             report = inspection.inspect(inspection.pieces_of(source), depth)
         except SnapshotError as error:
@@ -214,7 +215,7 @@ def inspect_file(file: Path, depth: int, form: str) -> None:
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 def verify_file(file: Path) -> None:
     """Check that FILE is complete and undamaged. Only a server can tell which unseal keys it needs."""
-    with _open(file) as source:
+    with open_snapshot(file) as source:
         verified = _checked(file, source)
     click.echo(f"{file}: complete, index {verified.meta.index}, {verified.state_size} bytes of state.")
 

@@ -82,7 +82,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
     )
     if not listeners:
         raise ConfigError(f'{raw.source}: there is no listener "tcp" block')
-    seal, old_seal = _seals(raw, environ, warnings)
+    seal, old_seal = build_seals(raw, environ, warnings)
     devices = audit.parse(raw, warnings, by_api=top.pop(audit.BY_API, False), prefixing=top.pop(audit.PREFIXING, False))
     top = {key: value for key, value in top.items() if value or not key.endswith("_lease_ttl")}  # 0 means the default.
     if "max_lease_ttl" in top:
@@ -100,7 +100,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
     )
 
 
-def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple[AutoSeal | None, AutoSeal | None]:
+def build_seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple[AutoSeal | None, AutoSeal | None]:
     """Return the configured seal, and the seal with `disabled = true` that a seal migration starts from.
 
     The first is None for Shamir, and the second is None without a migration. BAO_SEAL_TYPE overrides the type of the

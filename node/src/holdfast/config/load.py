@@ -8,12 +8,13 @@ import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from holdfast.config.build import build, fold
+from holdfast.config.build import build, build_seals, fold
 from holdfast.config.tree import Config
 from holdfast.config.validate import validate
 from holdfast.hcl.block import Block, from_plain, merge
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.parser import parse_hcl, without_trailing_commas
+from holdfast.seals.types import AutoSeal
 
 _SINGLE_BLOCKS = (
     "storage",
@@ -33,12 +34,25 @@ def load_config(
     """
     environ = os.environ if environ is None else environ
     given = [paths] if isinstance(paths, Path) else list(paths)
-    raw = _read(given[0])
-    for further in given[1:]:
-        merge(raw, _read(further), _SINGLE_BLOCKS)
+    raw = _read_all(given)
     if not seals:
         raw.pop("seal", None)
     return validate(build(raw, environ), ", ".join(str(path) for path in given))
+
+
+def load_seals(paths: Sequence[Path]) -> list[AutoSeal]:
+    """Return the auto-unseal seals of a configuration, including a disabled one. Raise ConfigError.
+
+    The other settings are ignored, so it may be a configuration of OpenBao or Vault.
+    """
+    return [seal for seal in build_seals(_read_all(paths), os.environ, []) if seal is not None]
+
+
+def _read_all(paths: Sequence[Path]) -> Block:
+    raw = _read(paths[0])
+    for further in paths[1:]:
+        merge(raw, _read(further), _SINGLE_BLOCKS)
+    return raw
 
 
 def _read(path: Path) -> Block:

@@ -40,7 +40,7 @@ def pieces_of(file: BinaryIO) -> Iterator[bytes]:
 
 def verify(pieces: Iterator[bytes], on_piece: Callable[[bytes], object] | None = None) -> Verified:
     """Verify a whole archive, including its records, and pass each chunk to `on_piece`. Raises SnapshotError."""
-    return _walk(pieces, lambda key, value: None, on_piece)
+    return walk(pieces, lambda key, value: None, on_piece)
 
 
 def inspect(pieces: Iterator[bytes], depth: int = 2) -> Report:
@@ -52,15 +52,16 @@ def inspect(pieces: Iterator[bytes], depth: int = 2) -> Report:
         usage.keys += 1
         usage.size += len(key) + len(value)
 
-    verified = _walk(pieces, count, None)
+    verified = walk(pieces, count, None)
     ordered = dict(sorted(totals.items(), key=lambda item: (-item[1].size, item[0])))
     keys, size = sum(item.keys for item in totals.values()), sum(item.size for item in totals.values())
     return Report(verified, keys, size, ordered)
 
 
-def _walk(
+def walk(
     pieces: Iterator[bytes], on_entry: Callable[[str, bytes], None], on_piece: Callable[[bytes], object] | None
 ) -> Verified:
+    """Verify a whole archive, passing each record to `on_entry` and each chunk to `on_piece`. Raises SnapshotError."""
     decoder = EntryDecoder()
 
     def on_state(piece: bytes) -> None:

@@ -29,7 +29,7 @@ _FOREIGN = ("core/versions/", "core/wrapping/jwtkey")
 _FOREIGN_TABLES = frozenset(("core/mounts", "core/local-mounts", "core/auth", "core/local-auth"))
 FOREIGN = (
     "the snapshot contains a state of OpenBao's or Vault's layout, which this server cannot serve; nothing was changed. "
-    "Restore it into OpenBao or Vault, and copy the secrets over"
+    "Convert it with 'holdfast operator raft snapshot convert IN OUT -to=holdfast', and restore the result"
 )
 TOO_EARLY = (
     "the snapshot has data that an earlier version would not enforce, such as auth methods, audit devices or token roles; "

@@ -27,7 +27,7 @@ from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import ABSENT, OutcomeUnknown, PreconditionFailed, StorageError, Version
 
 ROLES = "role/"
-_SALT = "salt"
+SALT = "salt"
 _DELETE_BATCH_SIZE = 200  # Number of secret IDs that are deleted in one transaction.
 
 
@@ -68,7 +68,7 @@ class AppRoleStore:
 
     async def _salt(self) -> bytes:
         """Return the mount's salt, or b"" if no role has been created yet."""
-        item = await self._view.get(_SALT)
+        item = await self._view.get(SALT)
         return b"" if item is None else item.value
 
     # -- roles
@@ -80,7 +80,7 @@ class AppRoleStore:
 
     async def role_with(self, role_id: str) -> Role | None:
         """Return the role with this role ID, or None."""
-        index, _ = await load(self._view, _role_id_key(await self._salt(), role_id))
+        index, _ = await load(self._view, role_id_key(await self._salt(), role_id))
         role = None if index is None else await self.role(index["name"].lower())
         return role if role is not None and role.record["role_id"] == role_id else None
 
@@ -100,13 +100,13 @@ class AppRoleStore:
             if before is None or before["role_id"] != role["role_id"]:
                 salt = await self._salt()
                 if not salt:
-                    salt = puts[_SALT] = str(uuid.uuid4()).encode()
-                    expected[_SALT] = ABSENT
-                index = _role_id_key(salt, role["role_id"])
+                    salt = puts[SALT] = str(uuid.uuid4()).encode()
+                    expected[SALT] = ABSENT
+                index = role_id_key(salt, role["role_id"])
                 if await self._view.version(index) != ABSENT:
                     raise ApiError(400, "role_id already in use")
                 expected[index], puts[index] = ABSENT, encode({"name": name})
-                deletes = [_role_id_key(salt, before["role_id"])] if before else []
+                deletes = [role_id_key(salt, before["role_id"])] if before else []
             version = await self._view.transaction(expected, puts, deletes)
             if before is None:  # A new role has a new HMAC key, so its folder is known to be empty.
                 self._indexes.setdefault(Role(name, role, version).folder, AccessorIndex(complete=True))
@@ -123,11 +123,11 @@ class AppRoleStore:
         async def remove() -> Role | None:
             role = await self.role(name)
             if role is not None:
-                index = _role_id_key(await self._salt(), role.record["role_id"])
+                index = role_id_key(await self._salt(), role.record["role_id"])
                 await self._view.transaction({ROLES + name: role.version}, {}, (ROLES + name, index))
             return role
 
-        state = await self._view.version(_SALT)
+        state = await self._view.version(SALT)
         async with self._queues.turn(ROLES + name):
             role = await repeated("the role", remove)
         if role is not None:
@@ -142,7 +142,7 @@ class AppRoleStore:
 
     async def secret_id_behind(self, role: Role, accessor: str) -> SecretId | None:
         """Return the secret ID with this accessor, or None if it does not exist or has expired."""
-        index, _ = await load(self._view, _accessor_key(await self._salt(), role.folder, accessor))
+        index, _ = await load(self._view, accessor_key(await self._salt(), role.folder, accessor))
         return None if index is None else await self._valid(role.folder + index["secret_id_hmac"])
 
     async def _valid(self, key: str) -> SecretId | None:
@@ -196,9 +196,9 @@ class AppRoleStore:
             raise ApiError(400, "failed to store secret_id: SecretID is already registered")
         puts = {
             key: encode(record),
-            _accessor_key(salt, key, record["secret_id_accessor"]): encode({"secret_id_hmac": hashed}),
+            accessor_key(salt, key, record["secret_id_accessor"]): encode({"secret_id_hmac": hashed}),
         }
-        replaced = [_accessor_key(salt, key, before["secret_id_accessor"])] if before else []
+        replaced = [accessor_key(salt, key, before["secret_id_accessor"])] if before else []
         # Index it first, because the transaction may be interrupted here and still commit later.
         self._indexes.setdefault(role.folder, AccessorIndex()).add(record["secret_id_accessor"], hashed)
         try:
@@ -254,7 +254,7 @@ class AppRoleStore:
         have, and a restore changes that version. Raises PreconditionFailed if the salt or one of the secret IDs has
         changed.
         """
-        expected = {item.key: item.version for item in secrets} | ({} if state is None else {_SALT: state})
+        expected = {item.key: item.version for item in secrets} | ({} if state is None else {SALT: state})
         await self._view.transaction(expected, {}, await self._keys(secrets))
         for item in secrets:
             self._forget(item.key, item.record)
@@ -264,7 +264,7 @@ class AppRoleStore:
         return [
             key
             for item in secrets
-            for key in (item.key, _accessor_key(salt, item.key, item.record["secret_id_accessor"]))
+            for key in (item.key, accessor_key(salt, item.key, item.record["secret_id_accessor"]))
         ]
 
     async def _remove_where(self, folder: str, ended: Callable[[SecretId], bool], state: Version) -> int:
@@ -298,7 +298,7 @@ class AppRoleStore:
 
     async def tidy(self, now: float) -> int:
         """Delete the secret IDs that had expired by `now` or whose role no longer exists. Return how many were deleted."""
-        state, removed = await self._view.version(_SALT), 0
+        state, removed = await self._view.version(SALT), 0
         # List the folders before the roles. A role is created before its folder, so a role that is missing afterwards
         # was deleted.
         prefixes = (roles.SECRET_IDS, roles.LOCAL_SECRET_IDS)
@@ -322,9 +322,11 @@ def _salted(salt: bytes, text: str) -> str:
     return hashlib.sha256(salt + text.encode()).hexdigest()
 
 
-def _role_id_key(salt: bytes, role_id: str) -> str:
+def role_id_key(salt: bytes, role_id: str) -> str:
+    """Return the storage key of the index entry that leads from a role ID to its role."""
     return "role_id/" + _salted(salt, role_id)
 
 
-def _accessor_key(salt: bytes, folder: str, accessor: str) -> str:
+def accessor_key(salt: bytes, folder: str, accessor: str) -> str:
+    """Return the storage key of the index entry that leads from an accessor to its secret ID in `folder`."""
     return ("accessor_local/" if folder.startswith(roles.LOCAL_SECRET_IDS) else "accessor/") + _salted(salt, accessor)

@@ -12,6 +12,7 @@ import json
 from collections import OrderedDict
 
 from holdfast.auth.token.entry import ALPHABET, TokenEntry
+from holdfast.auth.token.signed import token_id
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.eventloop.time_slice import free_in_slices
@@ -36,7 +37,7 @@ def initial(token: str, entry: TokenEntry) -> dict[str, Buffer]:
     salt = Key.random(43)
     for at, number in enumerate(salt):
         salt[at] = ord(ALPHABET[number % len(ALPHABET)])  # The salt is printable text, as in OpenBao.
-    return {SALT_KEY: salt, **_values(_salt(salt, token), _salt(salt, entry.accessor), entry)}
+    return {SALT_KEY: salt, **values(salted_id(salt, token), salted_id(salt, entry.accessor), entry)}
 
 
 def link(parent: str, child: str = "") -> str:
@@ -55,16 +56,18 @@ def parsed(item: Item) -> tuple[TokenEntry, Version] | None:
         return None
 
 
-def _salt(salt: Key, text: str) -> str:
+def salted_id(salt: Buffer, text: str) -> str:
+    """Return the name under which a token or an accessor is stored."""
     return "h" + hmac.digest(salt, text.encode(), "sha256").hex()
 
 
-def _values(salted: str, salted_accessor: str, entry: TokenEntry) -> dict[str, bytes]:
+def values(salted: str, salted_accessor: str, entry: TokenEntry) -> dict[str, bytes]:
+    """Return the storage entries of a token with this salted ID and salted accessor."""
     about = json.dumps({"token_id": salted, "accessor_id": entry.accessor}).encode()
-    values = {ID_PREFIX + salted: entry.to_bytes(), ACCESSOR_PREFIX + salted_accessor: about}
+    found = {ID_PREFIX + salted: entry.to_bytes(), ACCESSOR_PREFIX + salted_accessor: about}
     if entry.parent:
-        values[link(entry.parent, salted)] = b"1"
-    return values
+        found[link(entry.parent, salted)] = b"1"
+    return found
 
 
 class TokenRecords:
@@ -77,11 +80,12 @@ class TokenRecords:
     def __init__(self, barrier: Barrier) -> None:
         self.barrier = barrier
         self.salt: Key | None = None
+        self._signing_key: Key | None = None
         self._cache: OrderedDict[str, tuple[Version, TokenEntry]] = OrderedDict()
 
-    def forget(self, salt: Key | None) -> None:
-        """Clear the cache of token entries, and hash tokens with `salt` from now on."""
-        self.salt = salt
+    def forget(self, salt: Key | None, signing_key: Key | None = None) -> None:
+        """Clear the cache of token entries. From now on, hash tokens with `salt` and verify them with `signing_key`."""
+        self.salt, self._signing_key = salt, signing_key
         free_in_slices(self._cache)
         self._cache = OrderedDict()
 
@@ -89,11 +93,11 @@ class TokenRecords:
         """Return the salted hash under which a token or accessor is stored. Raises ApiError 500 if the salt is missing."""
         if self.salt is None:
             raise ApiError(500, "the token salt is missing from storage; restore a snapshot of this cluster")
-        return _salt(self.salt, text)
+        return salted_id(self.salt, token_id(text, self._signing_key))
 
     def values(self, salted: str, entry: TokenEntry) -> dict[str, bytes]:
         """Return the storage entries for a new token: its entry, its accessor index and its parent link."""
-        return _values(salted, self.salted(entry.accessor), entry)
+        return values(salted, self.salted(entry.accessor), entry)
 
     async def load(self, salted: str) -> tuple[TokenEntry, Version] | None:
         """Return a private copy of a token's entry and its version, or None if it is missing or unreadable."""

@@ -42,12 +42,13 @@ class TokenStore:
         self._hash_key = secrets.token_bytes(32)
         self._queues = KeyedLock()  # Serialises the changes to each entry, by salted ID.
 
-    def forget(self, salt: Key | None = None) -> None:
+    def forget(self, salt: Key | None = None, signing_key: Key | None = None) -> None:
         """Clear the token caches and the expiry schedule after the stored state has changed.
 
         `salt` is the stored key with which tokens are hashed (SALT_KEY). Without it, no token can be used.
+        `signing_key` verifies the signed tokens that Vault issued before a move (SIGNING_KEY).
         """
-        self._records.forget(salt)
+        self._records.forget(salt, signing_key)
         free_in_slices(self._known)
         self._known = OrderedDict()
         self.revocations.forget()

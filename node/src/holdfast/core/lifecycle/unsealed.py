@@ -14,6 +14,7 @@ from functools import partial
 from holdfast.auth.lockout import LockoutConfig
 from holdfast.auth.token.paths import TokenPaths
 from holdfast.auth.token.records import ROLE_PREFIX, SALT_KEY
+from holdfast.auth.token.signed import SIGNING_KEY
 from holdfast.auth.token.store import TokenStore
 from holdfast.barrier.barrier import Barrier, BarrierSealed
 from holdfast.barrier.key_upgrades import KeysReplaced, follow
@@ -84,6 +85,7 @@ class CachedState:
     before: Version  # The version of the keyring that was open when the read began.
     changes: int  # The mount table's change count when the read began.
     salt: Key | None = field(repr=False)
+    signing_key: Key | None = field(repr=False)
     unseal_key: Key | None = field(repr=False)  # None with auto-unseal, and after `adopt`.
     mounts: list[MountEntry]
     auth: list[MountEntry]
@@ -253,6 +255,7 @@ class UnsealedState:
         barrier = Barrier(self._storage)
         barrier.open(keyring, keyring_version)
         salt = await barrier.secret(SALT_KEY)
+        signing_key = await barrier.secret(SIGNING_KEY)
         unseal_key = await barrier.secret(SEAL_KEY_KEY)
         mounts, auth = await read_tables(barrier)
         info = await barrier.get(CLUSTER_INFO_KEY)
@@ -267,6 +270,7 @@ class UnsealedState:
             before,
             changes,
             salt,
+            signing_key,
             unseal_key,
             mounts,
             auth,
@@ -301,7 +305,7 @@ class UnsealedState:
         if not went_on or contents.keyring_version != now:
             self.barrier.open(keyring, contents.keyring_version)
         self.policies.forget()
-        self.tokens.forget(contents.salt)
+        self.tokens.forget(contents.salt, contents.signing_key)
         self.mounts.adopt(contents.mounts, contents.auth)
         self.name, self.cluster_id = contents.name, contents.cluster_id
         self.ca = self._trusted(contents.ca)

@@ -33,7 +33,7 @@ PROTECTED = ("audit/", "auth/", "sys/", "cubbyhole/", "identity/")
 _PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
 PLUGIN_VERSION = "v0+builtin.holdfast"
 # Indexed by the number that OpenBao stores.
-_TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
+TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
 _KNOWN_FIELDS = frozenset(
     (
         "table",
@@ -108,7 +108,7 @@ class MountEntry:
         if (
             "token_type" in config and self.type != "token"
         ):  # The token mount stores the name instead, because earlier versions display the stored value as it is.
-            config["token_type"] = _TOKEN_TYPES.index(config["token_type"])
+            config["token_type"] = TOKEN_TYPES.index(config["token_type"])
         return json.dumps(
             {
                 **self.more,
@@ -144,7 +144,7 @@ class MountEntry:
                 if config.get(name):
                     config[name] = int(config[name]) // 10**9
             if isinstance(config.get("token_type"), int):
-                config["token_type"] = _TOKEN_TYPES[config["token_type"]]
+                config["token_type"] = TOKEN_TYPES[config["token_type"]]
             return cls(
                 stored["path"],
                 stored["type"],

@@ -42,13 +42,18 @@ def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
 
     Rules with an identity template in their path are ignored, as OpenBao ignores them for tokens without an entity.
     """
+    rules = all_rules(text, paths)
+    warnings = [_template_warning(path, rule) for path, rule in rules if "{{" in rule.path]
+    return [rule for _, rule in rules if "{{" not in rule.path], warnings
+
+
+def all_rules(text: str, paths: Paths) -> list[tuple[str, Rule]]:
+    """Return every rule of a policy, even with a template, together with its path as written. Raises PolicySyntaxError."""
     attributes, blocks = parse(text)
     unknown = set(attributes) - {"name", "comment"}
     if unknown:
         raise PolicySyntaxError(f'invalid key "{min(unknown)}"; a policy holds path blocks only')
-    rules = [(path, _rule(path, body, paths)) for path, body in blocks]
-    warnings = [_template_warning(path, rule) for path, rule in rules if "{{" in rule.path]
-    return [rule for _, rule in rules if "{{" not in rule.path], warnings
+    return [(path, _rule(path, body, paths)) for path, body in blocks]
 
 
 def _template_warning(path: str, rule: Rule) -> str:

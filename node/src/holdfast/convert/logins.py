@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The conversion of users, AppRole roles, token roles and lockouts.
+
+All products store these alike. A record is dropped if the target would not enforce one of its restrictions, and older
+field names that holdfast does not read are replaced.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection
+
+from holdfast.auth import networks, userpass
+from holdfast.auth.approle import roles, secret_ids
+from holdfast.auth.approle.store import ROLES, SALT, Role, accessor_key, role_id_key
+from holdfast.auth.records import Record
+from holdfast.auth.settings import TokenSettings, policy_names
+from holdfast.auth.token import roles as token_roles
+from holdfast.auth.token.records import ROLE_PREFIX
+from holdfast.convert.move import Move
+from holdfast.convert.products import VAULT
+from holdfast.core.login import lockout
+from holdfast.core.mounts.entry import MountEntry
+from holdfast.logical import globs
+from holdfast.storage.types import ABSENT
+
+_BATCH_TYPES = (2, 4)  # The stored numbers of batch and default-batch.
+_HARMLESS = ("alias_metadata",)  # Fields that holdfast ignores, and that restrict nothing.
+_USER_FIELDS = {*userpass.SETTINGS.new(), *_HARMLESS, "PasswordHash", "Password"}
+_ROLE_FIELDS = {*roles.new({}), *_HARMLESS, "bound_cidr_list"}
+_TOKEN_ROLE_FIELDS = {*token_roles.new(""), *_HARMLESS}
+_SECRET_ID_FIELDS = {*secret_ids.shown({}), "token_cidr_list", "SecretIDNumUses"}
+
+
+def _admit(move: Move, kind: str, path: str, record: Record, reason: str) -> bool:
+    """Report a user or role as dropped if there is a `reason`, and otherwise as moved. Return whether it moves."""
+    if reason:
+        move.report.log_in_again.append((kind, path, reason))
+        return False
+    move.report.moves[kind + "s"] += 1
+    if record.get("token_type") in _BATCH_TYPES:
+        move.batch_issuers.append(path)
+    return True
+
+
+def _login_problem(
+    move: Move, mount: MountEntry, alias: str, record: Record, settings: TokenSettings, known: Collection[str]
+) -> str:
+    """Return why a user or an AppRole role cannot move, or "" if it can. `alias` is its name or role ID."""
+    move.aliases[mount.accessor, lockout.identifier(alias)] = alias
+    binds = record.get("token_strictly_bind_ip") and mount.type in move.source.binds_address
+    if binds and mount.type not in move.target.binds_address:
+        return f"{move.target.title} does not enforce its token_strictly_bind_ip"
+    shown = settings.shown({**record, "token_type": 0})
+    policies = policy_names([*shown["token_policies"], *(() if shown["token_no_default_policy"] else ("default",))])
+    return move.unknown_settings(record, known) or move.login_risk(mount, alias, policies)
+
+
+def convert_userpass(move: Move, mount: MountEntry) -> None:
+    """Move the users of a userpass mount."""
+    stores, prefix = move.stores, mount.data + "user/"
+    for key in stores.unclaimed(prefix):
+        name, user = key.removeprefix(prefix), stores.record(key)
+        reason = _login_problem(move, mount, name, user, userpass.SETTINGS, _USER_FIELDS)
+        if not user.get("PasswordHash"):
+            reason = "its password is stored without a hash"
+        if _admit(move, "user", f"{mount.prefix}users/{name}", user, reason):
+            stores.carry(key)
+        stores.drop(key)
+
+
+def convert_approle(move: Move, mount: MountEntry) -> None:
+    """Move the roles of an AppRole mount, with those of their secret IDs that are valid."""
+    stores, salt = move.stores, b""
+    if mount.data + SALT in stores.old:
+        salt = stores.read(mount.data + SALT)
+        stores.carry(mount.data + SALT)
+    for key in stores.unclaimed(mount.data + ROLES):
+        name = key.removeprefix(mount.data + ROLES)
+        empty = {"bind_secret_id": False, "secret_id_num_uses": 0, "secret_id_ttl": 0}
+        record = {**roles.SETTINGS.new(), **empty, **stores.record(key)}
+        if oldest := record.pop("bound_cidr_list", ""):
+            record["secret_id_bound_cidrs"] = [network.strip() for network in oldest.split(",")]
+        path, index = f"{mount.prefix}role/{name}", mount.data + role_id_key(salt, record["role_id"])
+        reason = _login_problem(move, mount, record["role_id"], record, roles.SETTINGS, _ROLE_FIELDS)
+        if _admit(move, "role", path, record, reason):
+            stores.put_record(key, record)
+            role = written = Role(name, record, ABSENT)
+            if index in stores.old and index not in stores.new:
+                if not record.get("lower_case_role_name"):  # Its secret IDs are stored under the name as first written.
+                    written = Role(stores.record(index)["name"], record, ABSENT)
+                stores.put_record(index, {"name": name})
+            for stored in stores.unclaimed(mount.data + written.folder):
+                _convert_secret_id(move, mount, salt, role, stored)
+    # What remains belongs to dropped or deleted roles, or to invalid secret IDs.
+    for folder in (ROLES, "role_id/", roles.SECRET_IDS, roles.LOCAL_SECRET_IDS, "accessor/", "accessor_local/"):
+        stores.drop_below(mount.data + folder)
+
+
+def _convert_secret_id(move: Move, mount: MountEntry, salt: bytes, role: Role, key: str) -> None:
+    stores, secret = move.stores, move.stores.record(key)
+    accessor = secret["secret_id_accessor"]
+    index = mount.data + accessor_key(salt, role.folder, accessor)
+    if index not in stores.old or secret_ids.expired(secret, time.time()):
+        return
+    reason = move.unknown_settings(secret, _SECRET_ID_FIELDS)
+    if move.inward and not networks.within(secret.get("cidr_list") or (), roles.bound_cidrs(role.record)):
+        reason = f"{move.source.title} rejects it, because its networks are not within those of its role"
+    if _admit(move, "secret_id", f"{mount.prefix}role/{role.name}/secret-id-accessor/{accessor}", secret, reason):
+        secret["secret_id_num_uses"] = secret.get("secret_id_num_uses") or secret.get("SecretIDNumUses", 0)
+        stores.put_record(mount.data + role.folder + key.rpartition("/")[2], {**secret, "SecretIDNumUses": 0})
+        stores.carry(index)
+
+
+def convert_token_roles(move: Move) -> None:
+    """Move the token roles."""
+    for key in move.stores.unclaimed(ROLE_PREFIX):
+        name, stored = key.removeprefix(ROLE_PREFIX), move.stores.record(key)
+        role = token_roles.new(name) | {"renewable": False}
+        role |= {field: value for field, value in stored.items() if value is not None}
+        for older in ("period", "explicit_max_ttl", "bound_cidrs"):
+            role["token_" + older] = role["token_" + older] or role[older]
+        if _admit(move, "token_role", f"auth/token/roles/{name}", role, _token_role_problem(move, role)):
+            move.stores.put_record(key, role)
+        move.stores.drop(key)
+
+
+def _token_role_problem(move: Move, role: Record) -> str:
+    if move.outward and role["token_no_default_policy"] and not token_roles.lists_policies(role):
+        return f"{move.target.title} ignores token_no_default_policy in a role that lists no policies"
+    if move.loses_identity:
+        # Its tokens get the entity of their creator, or one of `allowed_entity_aliases`.
+        patterns = [pattern.split("*") for pattern in role["allowed_policies_glob"]]
+        matched = [name for name in move.policies if any(globs.matches(name, pattern) for pattern in patterns)]
+        policies = {*role["allowed_policies"], *matched, "default"} - set(role["disallowed_policies"])
+        if name := move.lost_restriction(policies, (), None):
+            return f"the policy {name} restricts its tokens through identity templates"
+        patterns = [pattern.lower().split("*") for pattern in role["allowed_entity_aliases"] or ()]
+        mount = move.mounts["auth/token/"]
+        for alias in move.identity.alias_names(mount):
+            allowed = any(globs.matches(alias, pattern) for pattern in patterns)
+            if allowed and (reason := move.login_risk(mount, alias, policies)):
+                return reason
+    return move.unknown_settings(role, _TOKEN_ROLE_FIELDS)
+
+
+def convert_lockouts(move: Move) -> None:
+    """Move the lockouts of users and roles. Run this after the auth methods have moved."""
+    mounts = {mount.accessor: mount for mount in move.mounts.values()}
+    latest: dict[str, tuple[int, bytes]] = {}
+    for key in move.stores.unclaimed(lockout.PREFIX):
+        accessor, _, alias = key.removeprefix(VAULT.lockouts).removeprefix(lockout.PREFIX).partition("/")
+        found = move.stores.record(key), move.stores.take(key)
+        if accessor in mounts:
+            alias = alias.lower() if mounts[accessor].type == "userpass" else alias
+            alias = lockout.identifier(alias) if move.inward else move.aliases.get((accessor, alias), alias)
+            place = f"{move.target.lockouts}{accessor}/{alias}"
+            latest[place] = max(found, latest.get(place, found))
+    for place, (_, value) in latest.items():
+        move.stores.put(place, value)

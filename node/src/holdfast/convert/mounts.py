@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The conversion of the mount tables, and the rule for the data of each type of mount.
+
+To carry a new type, add a row to `KINDS`. A mount without a row for the target is left behind.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import uuid
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Any
+
+from holdfast.convert import encoding, kv, logins
+from holdfast.convert.move import Move
+from holdfast.convert.products import PRODUCTS, VAULT, Product
+from holdfast.convert.report import listed
+from holdfast.core.mounts.entry import TOKEN_TYPES, UNMOUNTED_PREFIX, MountEntry, built_in
+from holdfast.core.upgrade_guard import MOVING_PREFIX
+
+_ALIASES = {"generic": "kv"}
+_PLUGIN_FIELDS = ("plugin_version", "running_plugin_version", "running_sha256")
+# The records that every identity store has, and those of its entities and groups.
+_PLAIN_IDENTITY = re.compile(
+    r"packer/|casesensitivity$|oidc_tokens/(named_keys/default$|public_keys/)"
+    r"|oidc_provider/(assignment/allow_all|provider/default)$"
+)
+# Storage keys and settings of OpenBao's engines that Vault would ignore or misread.
+_OPENBAO_KEYS = {"jwt": ("cel/",), "oidc": ("cel/",), "pki": ("cel/",), "ssh": ("config/issuer/",)}
+_OPENBAO_SETTINGS = re.compile(rb'"(token_strictly_bind_ip|soft_deleted)":true')
+_LAST_SHARED_KEY_TYPE = 9  # The two products number later types of transit keys differently.
+
+
+@dataclass(frozen=True, slots=True)
+class Kind:
+    """The rule for one type of mount.
+
+    `convert` claims its data, and `targets` are the products that serve it. `obstacle` returns why one particular mount
+    cannot move, or "".
+    """
+
+    convert: Callable[[Move, MountEntry], object]
+    targets: tuple[Product, ...] = tuple(PRODUCTS.values())
+    obstacle: Callable[[Move, MountEntry], str] = lambda move, mount: ""
+
+
+def _elsewhere(move: Move, mount: MountEntry) -> None:
+    """Do nothing, because another step converts the data of this built-in mount."""
+
+
+def _carry(move: Move, mount: MountEntry) -> None:
+    move.stores.carry_below(mount.data)
+
+
+def _identity(move: Move, mount: MountEntry) -> None:
+    """Move the identity store, or report what is lost with it."""
+    if not move.loses_identity:
+        _carry(move, mount)
+        return
+    identity, keys = move.identity, move.stores.unclaimed(mount.data)
+    entities = {entity.id: entity for entity in identity.entities.values()}.values()
+    counts = {
+        "entities that have policies or are disabled": sum(bool(one.policies or one.disabled) for one in entities),
+        "groups": identity.group_count,
+        "OIDC and other settings": sum(not _PLAIN_IDENTITY.match(key, len(mount.data)) for key in keys),
+    }
+    if lost := "; ".join(f"{what}: {count}" for what, count in counts.items() if count):
+        move.report.left_behind["identity"] = f"Clients lose the policies of their entities and groups ({lost})."
+    elif entities:
+        move.report.notes.append(f"Entities that do not move, and have no policies or groups: {len(entities)}.")
+    move.stores.drop(*keys)
+
+
+def _only_in_openbao(move: Move, mount: MountEntry) -> str:
+    """Return the first thing in a mount of OpenBao that Vault's engine of the same type does not support, or ""."""
+    for key in move.stores.unclaimed(mount.data):
+        name = key.removeprefix(mount.data)
+        if name.startswith(_OPENBAO_KEYS.get(mount.type, ())):
+            return f"only OpenBao reads its record {name}"
+        if found := _OPENBAO_SETTINGS.search(move.stores.read(key)):
+            return f"only OpenBao enforces {found[1].decode()} in its record {name}"
+        is_key = mount.type == "transit" and name.startswith("policy/")
+        if is_key and move.stores.record(key)["type"] > _LAST_SHARED_KEY_TYPE:
+            return f"Vault would misread the type of its key {name.removeprefix('policy/')}"
+    return ""
+
+
+_SHARED_ENGINES = ("database", "kubernetes", "ldap", "openldap", "pki", "rabbitmq", "ssh", "totp", "transit")
+_SHARED_AUTH = ("cert", "jwt", "kerberos", "kubernetes", "ldap", "oidc", "radius")
+_SHARED = Kind(_carry, (VAULT,), _only_in_openbao)
+KINDS: dict[tuple[str, str], Kind] = {
+    **{("mounts", name): _SHARED for name in _SHARED_ENGINES},
+    **{("auth", name): _SHARED for name in _SHARED_AUTH},
+    ("mounts", "system"): Kind(_elsewhere),
+    ("mounts", "cubbyhole"): Kind(_elsewhere),
+    ("mounts", "identity"): Kind(_identity),
+    ("mounts", "kv"): Kind(kv.convert),
+    ("auth", "token"): Kind(_elsewhere),
+    ("auth", "approle"): Kind(logins.convert_approle),
+    ("auth", "userpass"): Kind(logins.convert_userpass),
+}
+"""The rules by table and type."""
+
+
+def select(move: Move) -> None:
+    """Read the mount tables, decide which mounts move, and read the identity store if it does not."""
+    stores, report = move.stores, move.report
+    for mount in _read(move):
+        if mount.next_options:
+            report.problems.append(f"the mount {mount.path} is being upgraded; wait for that, and save a new snapshot")
+        if not (obstacle := _obstacle(move, mount)):
+            move.mounts[mount.prefix] = mount
+            continue
+        move.left_mounts[mount.prefix] = mount
+        count = stores.drop_below(mount.data)
+        report.left_behind[mount.prefix] = f"This {mount.type} mount has {count} stored records, and {obstacle}."
+        if mount.prefix in move.source.reserved and mount.type != "kv" and not count:  # It is built in, and unused.
+            report.accepted.add(mount.prefix.strip("/"))
+    for mount in built_in():
+        move.mounts.setdefault(mount.prefix, mount)
+    if stores.drop_below(UNMOUNTED_PREFIX) + stores.drop_below(MOVING_PREFIX):
+        report.problems.append("a mount is being disabled, moved or upgraded; wait for that, and save a new snapshot")
+    if move.loses_identity:
+        move.identity.read(stores, move.mounts["identity/"].data)
+
+
+def _read(move: Move) -> list[MountEntry]:
+    """Claim the mount tables and return their entries. As in OpenBao, a whole table replaces single entries."""
+    stores, found = move.stores, []
+    for key in ("core/mounts", "core/local-mounts", "core/auth", "core/local-auth"):
+        single = stores.unclaimed(key + "/")
+        found += (stores.record(key)["entries"] or []) if key in stores.old else map(stores.record, single)
+        stores.drop(key, *single)
+    mounts = [MountEntry.from_dict(raw) for raw in found if raw.get("namespace_id") in (None, "", "root")]
+    if len(mounts) < len(found):
+        move.report.left_behind["namespaces"] = "Namespaces do not move, and neither does anything in them."
+    paths = [mount.prefix for mount in mounts]
+    if len(set(paths)) < len(paths):
+        twice = listed(path for path in paths if paths.count(path) > 1)
+        move.report.problems.append(f"two mounts have the path {twice}; disable or move it, and save a new snapshot")
+    return [replace(mount, type=_ALIASES.get(mount.type, mount.type)) for mount in mounts]
+
+
+def _obstacle(move: Move, mount: MountEntry) -> str:
+    kind = KINDS.get((mount.table, mount.type))
+    if kind is None or move.target not in kind.targets:
+        return f"its type cannot move to {move.target.title}"
+    if mount.more.get("running_sha256"):
+        return "an external plugin serves it"
+    if mount.more.get("tainted"):
+        return "it was being disabled or moved when the snapshot was saved"
+    if mount.prefix.startswith(move.target.reserved):
+        return f"{move.target.title} has a built-in mount at that path"
+    return kind.obstacle(move, mount)
+
+
+def convert(move: Move) -> None:
+    """Move the data of the selected mounts, and write the target's mount tables."""
+    tables: dict[str, list[dict[str, Any]]] = {
+        f"core/{local}{table}": [] for table in ("mounts", "auth") for local in ("", "local-")
+    }
+    for mount in move.mounts.values():
+        for name in _PLUGIN_FIELDS:
+            mount.more.pop(name, None)
+        if move.outward and not mount.more.get(kv.BACKEND_UUID):
+            mount.more[kv.BACKEND_UUID] = str(uuid.uuid4())
+        if mount.type == "token" and mount.config.get("token_type", "default") == "default":
+            mount.config["token_type"] = "default-service"
+        if "batch" in mount.config.get("token_type", ""):
+            move.batch_issuers.append(mount.prefix)
+        KINDS[mount.table, mount.type].convert(move, mount)
+        move.report.moves["mounts"] += 1
+        if move.inward:
+            move.stores.put(mount.key, mount.to_bytes())
+            continue
+        stored = json.loads(mount.to_bytes())
+        if "token_type" in mount.config:
+            stored["config"]["token_type"] = TOKEN_TYPES.index(mount.config["token_type"])
+        tables[f"core/{'local-' if mount.local else ''}{mount.table}"].append(stored)
+    for key, entries in tables.items():
+        if move.target.whole_tables:
+            move.stores.put(key, encoding.table("auth" if key.endswith("auth") else "mounts", entries))
+        else:
+            for stored in entries:
+                move.stores.put_record(f"{key}/{stored['uuid']}", stored)
+
+
+def drop_unmounted(move: Move) -> None:
+    """Report and drop the data that belongs to no mount. Run this after all mounts have moved."""
+    known = tuple(mount.data for mount in move.mounts.values())
+    keys = [key for top in ("logical/", "auth/") for key in move.stores.unclaimed(top) if not key.startswith(known)]
+    move.stores.drop(*keys)
+    if keys:
+        move.report.left_behind["unmounted-data"] = f"Stored records that belong to no mount: {len(keys)}."

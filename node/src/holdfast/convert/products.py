@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The differences between holdfast, OpenBao and Vault that do not belong to one type of mount."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from holdfast.barrier.key_upgrades import ROOT_KEY_KEY
+from holdfast.core.login import lockout
+
+
+@dataclass(frozen=True, slots=True)
+class Product:
+    """A product whose snapshots can be read and written.
+
+    - `whole_tables`: whether each mount table is one stored value, instead of one value for each mount.
+    - `has_identity`: whether it has entities, groups and identity templates. `has_mfa` is the same for login MFA.
+    - `binds_address`: the auth methods in which it enforces `token_strictly_bind_ip`.
+    - `lacks`: the seal types, and the capabilities and attributes of policy rules, that only other products support.
+    - `reserved`: the API paths that it uses for built-in mounts and policies which other products do not have.
+    """
+
+    name: str
+    title: str
+    root_key: str = ROOT_KEY_KEY
+    lockouts: str = lockout.PREFIX
+    whole_tables: bool = False
+    has_identity: bool = True
+    has_mfa: bool = True
+    binds_address: tuple[str, ...] = ()
+    lacks: tuple[str, ...] = ()
+    reserved: tuple[str, ...] = ()
+
+
+HOLDFAST = Product("holdfast", "holdfast", has_identity=False, has_mfa=False, binds_address=("approle", "userpass"))
+OPENBAO = Product("openbao", "OpenBao", binds_address=("userpass",))
+VAULT = Product(
+    "vault",
+    "Vault",
+    root_key="core/master",
+    lockouts=lockout.PREFIX + "root/",
+    whole_tables=True,
+    lacks=(
+        "static",
+        "scan",
+        "expiration",
+        "pagination_limit",
+        "list_scan_response_keys_filter_path",
+        "mfa_methods",  # The community edition accepts these two, but does not enforce them.
+        "control_group",
+    ),
+    reserved=("agent-registry/", "sys/policies/acl/control-group"),
+)
+PRODUCTS = {product.name: product for product in (HOLDFAST, OPENBAO, VAULT)}

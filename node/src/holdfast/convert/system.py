@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rules for all keys that belong to no mount, token, policy or audit device, and the keys that a target needs.
+
+To handle a new key, add a row to `RULES`.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import time
+import uuid
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+from holdfast.auth.token.signed import SIGNING_KEY
+from holdfast.barrier.key_upgrades import ROOT_KEY_KEY, UPGRADES, upgrade_entries
+from holdfast.barrier.keyring import KEYRING_KEY
+from holdfast.cluster.ca import RAFT_TLS_KEY
+from holdfast.convert.encoding import time_text
+from holdfast.convert.move import Move
+from holdfast.convert.products import OPENBAO, VAULT
+from holdfast.convert.report import listed
+from holdfast.core.audit.table import HEADERS_KEY
+from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY
+from holdfast.core.lifecycle.leader_record import LEADER_KEY
+from holdfast.core.lifecycle.unsealed import CLUSTER_INFO_KEY
+from holdfast.core.seal.rekey_response import RESPONSE_KEY
+from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY, SAFEGUARDS_FORMAT
+from holdfast.seals.registry import SHAMIR
+from holdfast.seals.types import RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_CONFIG_KEY, SEAL_KEY_KEY, UNSEAL_KEYS_KEY
+
+VERSIONS = "core/versions/"
+_QUOTAS = "sys/quotas/rate-limit/"
+_FIRST_OPENBAO = "2.1.0"  # The first version that reads one entry for each mount.
+ALWAYS, TO_VAULT, NEVER = "always", "from OpenBao to Vault", "never"
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """The rule for some storage keys. One that ends in "/" stands for all keys below it.
+
+    `carried` says when they move unchanged. Otherwise they are dropped, which needs the operator's consent if the rule
+    has a `name`. `what` then describes the loss.
+    """
+
+    keys: tuple[str, ...]
+    carried: str
+    name: str = ""
+    what: str = ""
+
+
+# The values of these keys are not encrypted with a data key.
+_OUTSIDE_BARRIER = (KEYRING_KEY, UNSEAL_KEYS_KEY, RECOVERY_KEY_KEY, RECOVERY_CONFIG_KEY)
+_BACKUPS = ("core/unseal-keys-backup", "core/recovery-keys-backup")
+_PLAIN = (*_OUTSIDE_BARRIER, *_BACKUPS, "sys/uiconfig_plaintext")
+RULES = (
+    Rule((*_OUTSIDE_BARRIER, SEAL_KEY_KEY, CLUSTER_INFO_KEY, AUTOPILOT_KEY, HEADERS_KEY, SIGNING_KEY), ALWAYS),
+    # The state of the old servers, and what each product creates for itself.
+    Rule((ROOT_KEY_KEY, VAULT.root_key, UPGRADES, RESPONSE_KEY, "core/canary-keyring", "core/seal-gen-info"), NEVER),
+    Rule((RAFT_TLS_KEY, LEADER_KEY, "core/leader/", "core/lock", "core/initialize-lock", "raftchunking/"), NEVER),
+    Rule(("autopilot/", "core/raft/autopilot/state", "core/cluster/local/name", "core/cluster/feature-flags"), NEVER),
+    Rule((FORMAT_MARKER_KEY, VERSIONS, "core/moved/", "core/status/self-init"), NEVER),
+    Rule(("sys/metrics/", "sys/counters/", "sys/billing/"), NEVER),
+    Rule(("core/wrapping/jwtkey", "core/sscGenCounter/", "core/group-policy-application-mode"), TO_VAULT),
+    Rule(("sys/quotas/config", "sys/quotas/default_rate_limit_exempt_paths_toggle"), TO_VAULT),
+    # What operators have set up.
+    Rule(("namespaces/", "core/namespaces/"), NEVER, "namespaces", "Namespaces, with all their secrets and tokens"),
+    Rule(("core/plugin-catalog/", "core/plugin-runtime-catalog/"), NEVER, "plugins", "The catalog of external plugins"),
+    Rule(("sys/workflows/",), NEVER, "workflows", "Workflows"),
+    Rule(("sys/login-mfa/", "sys/mfa/"), TO_VAULT, "mfa", "MFA methods, and the logins that require them"),
+    Rule(("sys/quotas/",), TO_VAULT, "quotas", "Quotas"),
+    Rule(("sys/config/cors",), TO_VAULT, "cors", "The CORS settings"),
+    Rule(("sys/password_policy/",), TO_VAULT, "password-policies", "Password policies"),
+    Rule(("sys/uiconfig", "sys/uiconfig_plaintext", "sys/config/ui/"), TO_VAULT, "ui", "The settings of the web UI"),
+    Rule(_BACKUPS, TO_VAULT, "key-backups", "The stored backups of PGP-encrypted key shares"),
+)
+
+
+def convert(move: Move) -> None:
+    """Apply `RULES`, and write the keys without which the target would not start."""
+    stores, to_vault = move.stores, move.source is OPENBAO and move.target is VAULT
+    _convert_seal(move)
+    for key in stores.unclaimed(_QUOTAS) if to_vault else ():
+        quota = stores.record(key)
+        if quota.get("namespace_path") not in (None, "", "root") or quota.get("mount_path") in move.left_mounts:
+            stores.drop(key)  # It stays behind with its namespace or mount.
+    for rule in RULES:
+        keys = [key for name in rule.keys for key in stores.unclaimed(name) if key == name or name.endswith("/")]
+        if rule.carried == ALWAYS or (rule.carried == TO_VAULT and to_vault):
+            for key in keys:
+                stores.carry(key, encrypted=key not in _PLAIN)
+        elif keys:
+            stores.drop(*keys)
+            if rule.name:
+                move.report.left_behind[rule.name] = f"{rule.what} ({len(keys)} stored records)."
+    root_key = upgrade_entries(stores.keyring, stores.keyring)[ROOT_KEY_KEY]
+    stores.put(move.target.root_key, stores.keyring.decrypt(ROOT_KEY_KEY, root_key))
+    if move.inward:
+        stores.put(FORMAT_MARKER_KEY, b"%d" % SAFEGUARDS_FORMAT)
+    else:
+        stores.put_record(RAFT_TLS_KEY, _raft_keyring())
+    if move.target is OPENBAO:  # A restore recognises OpenBao's snapshots by their version history.
+        installed = {"Version": _FIRST_OPENBAO, "TimestampInstalled": time_text(time.time_ns())}
+        stores.put_record(VERSIONS + _FIRST_OPENBAO, installed)
+
+
+def refuse_unclaimed(move: Move) -> None:
+    """Refuse the conversion if any key is left that no rule has claimed."""
+    if keys := move.stores.unclaimed():
+        move.report.problems.append(
+            f"the snapshot has records that this version of holdfast does not know, at {listed(map(place_of, keys))}; "
+            "use a later version, or remove the feature that stores them and save a new snapshot"
+        )
+
+
+def place_of(key: str) -> str:
+    """Return the start of a storage key for a message. The rest could be a lease ID or a role ID."""
+    return "/".join(key.split("/")[:3])
+
+
+def _convert_seal(move: Move) -> None:
+    stores, kind, target = move.stores, move.report.seal, move.target
+    config = json.loads(stores.old.get(SEAL_CONFIG_KEY))
+    stores.drop(SEAL_CONFIG_KEY)
+    # Without `stored_shares`, Vault takes the unseal keys for shares of the root key.
+    stores.new.add(SEAL_CONFIG_KEY, json.dumps({**config, "nonce": "", "stored_shares": 1}).encode())
+    if kind in target.lacks:
+        move.report.problems.append(f"{target.title} has no seal {kind}; migrate the seal, and save a new snapshot")
+    elif target is VAULT and kind != SHAMIR and RECOVERY_KEY_KEY not in stores.old:
+        move.report.problems.append("Vault needs recovery keys; create them, and save a new snapshot")
+
+
+def _raft_keyring() -> dict[str, Any]:
+    """Return a new key and certificate for the Raft port of OpenBao or Vault, which all their servers share."""
+    key, name, now = ec.generate_private_key(ec.SECP521R1()), f"raft-{uuid.uuid4()}", datetime.now(UTC)
+    subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
+    purposes = [x509.ExtendedKeyUsageOID.SERVER_AUTH, x509.ExtendedKeyUsageOID.CLIENT_AUTH]
+    builder = x509.CertificateBuilder(
+        subject,
+        subject,
+        key.public_key(),
+        x509.random_serial_number(),
+        now - timedelta(days=1),
+        now + timedelta(days=10950),
+    )
+    for extension, critical in (
+        (x509.SubjectAlternativeName([x509.DNSName(name)]), False),
+        (x509.BasicConstraints(ca=True, path_length=None), True),
+        (x509.KeyUsage(True, False, True, False, True, True, False, False, False), True),
+        (x509.ExtendedKeyUsage(purposes), False),
+    ):
+        builder = builder.add_extension(extension, critical)
+    certificate = builder.sign(key, hashes.SHA512()).public_bytes(serialization.Encoding.DER)
+    private = key.private_numbers()
+    point = private.public_numbers
+    entry = {
+        "id": name,
+        "key_type": "p521",
+        "cluster_cert": base64.b64encode(certificate).decode(),
+        "cluster_key_params": {"type": "p521", "x": point.x, "y": point.y, "d": private.private_value},
+        "created_time": time_text(time.time_ns()),
+    }
+    return {"keys": [entry], "active_key_id": name}
