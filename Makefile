@@ -219,7 +219,7 @@ test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_B
 	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
 	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
 	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --tb=short --durations=12 -m "$(LIVE_TESTS)" tests/live \
-	  tests/playbooks/test_stored_keys.py tests/playbooks/test_fakes.py tests/playbooks/test_monitoring.py tests/playbooks/test_migration_proof.py \
+	  tests/playbooks/test_stored_keys.py tests/playbooks/test_fakes.py tests/playbooks/test_monitoring.py tests/playbooks/test_migration_proof.py tests/playbooks/test_converter.py \
 	  tests/playbooks/test_diagnosis.py tests/playbooks/test_configuration.py tests/playbooks/test_scheduled_job.py \
 	  tests/playbooks/test_stored_snapshots.py tests/playbooks/test_drill.py tests/playbooks/test_migrate.py $(LIVE_SEQUENCES)
 

@@ -128,7 +128,7 @@ def select(move: Move) -> None:
 
 def _read(move: Move) -> list[MountEntry]:
     """Claim the mount tables and return their entries. As in OpenBao, a whole table replaces single entries."""
-    stores, found = move.stores, []
+    stores, found = move.stores, list[dict[str, Any]]()
     for key in ("core/mounts", "core/local-mounts", "core/auth", "core/local-auth"):
         single = stores.unclaimed(key + "/")
         found += (stores.record(key)["entries"] or []) if key in stores.old else map(stores.record, single)
@@ -167,7 +167,7 @@ def convert(move: Move) -> None:
         if move.outward and not mount.more.get(kv.BACKEND_UUID):
             mount.more[kv.BACKEND_UUID] = str(uuid.uuid4())
         if mount.type == "token" and mount.config.get("token_type", "default") == "default":
-            mount.config["token_type"] = "default-service"
+            mount.config["token_type"] = "default-service"  # noqa: S105
         if "batch" in mount.config.get("token_type", ""):
             move.batch_issuers.append(mount.prefix)
         KINDS[mount.table, mount.type].convert(move, mount)

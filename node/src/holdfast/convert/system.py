@@ -17,6 +17,7 @@ from typing import Any
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from holdfast.auth.token.signed import SIGNING_KEY
 from holdfast.barrier.key_upgrades import ROOT_KEY_KEY, UPGRADES, upgrade_entries
@@ -140,7 +141,7 @@ def _raft_keyring() -> dict[str, Any]:
     """Return a new key and certificate for the Raft port of OpenBao or Vault, which all their servers share."""
     key, name, now = ec.generate_private_key(ec.SECP521R1()), f"raft-{uuid.uuid4()}", datetime.now(UTC)
     subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
-    purposes = [x509.ExtendedKeyUsageOID.SERVER_AUTH, x509.ExtendedKeyUsageOID.CLIENT_AUTH]
+    purposes = [ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH]
     builder = x509.CertificateBuilder(
         subject,
         subject,
