@@ -10,7 +10,6 @@ has the libraries loaded already. It still isolates the module's environment, wo
 
 from __future__ import annotations
 
-import functools
 import importlib
 import json
 import os
@@ -44,11 +43,18 @@ PACKAGES = {
 def fork_modules(action: ActionBase) -> None:
     """Make `action` run its modules in forks, if that is possible. They must be meant for the controller's Python and user.
 
+    This holds only for the action's current connection. If the action returns to its host's connection, modules run on that host again.
+
     Only Linux is known to allow network calls in a fork. ANSIBLE_KEEP_REMOTE_FILES asks for the packed module, so it turns this off.
     """
+    connection, usual = action._connection, action._execute_module
+
+    def execute(*arguments: t.Any, **options: t.Any) -> t.Any:
+        return _execute_module(action, *arguments, **options) if action._connection is connection else usual(*arguments, **options)
+
     usable = sys.platform == "linux" and CORE <= NEWEST_TESTED_CORE
     if usable and not (constants.DEFAULT_KEEP_REMOTE_FILES or action._task.async_val):
-        action._execute_module = functools.partial(_execute_module, action)
+        action._execute_module = execute
 
 
 def preload(*names: str) -> None:

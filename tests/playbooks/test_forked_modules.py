@@ -11,6 +11,7 @@ import sys
 
 import pytest
 from local_cluster import ROOT, collections_path
+from single_server import HOLDFAST, SingleServer
 
 pytestmark = pytest.mark.slow
 
@@ -36,15 +37,9 @@ TASKS = {
 FIELDS = ("changed", "failed", "skipped", "rc", "stdout", "stderr", "msg", "mode", "warnings")
 
 
-def results(place: pathlib.Path, **environment: str) -> tuple[dict, str]:
-    """Run the tasks in an empty `place`, and return their results and the playbook's output."""
-    for name in ("file", "link"):
-        (place / name).unlink(missing_ok=True)
-    tasks = [{**task, "register": f"r_{name}", "ignore_errors": True} for name, task in TASKS.items()]
-    every = ", ".join(f"'{name}': r_{name}" for name in TASKS)
-    tasks.append({"ansible.builtin.copy": {"content": f"{{{{ {{{every}}} | to_json }}}}", "dest": str(place / "results.json")}})
-    play = {"hosts": "localhost", "gather_facts": False, "vars": {"holdfast_api": UNREACHABLE}, "tasks": tasks}
-    (place / "play.yml").write_text(json.dumps([play]))
+def run(place: pathlib.Path, play: dict, **environment: str) -> str:
+    """Run a play on localhost, and return its output."""
+    (place / "play.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, **play}]))
     own = {
         "ANSIBLE_HOME": str(place / "home"),
         "ANSIBLE_REMOTE_TMP": str(place / "tmp"),
@@ -61,8 +56,19 @@ def results(place: pathlib.Path, **environment: str) -> tuple[dict, str]:
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def results(place: pathlib.Path, **environment: str) -> tuple[dict, str]:
+    """Run the tasks in an empty `place`, and return their results and the playbook's output."""
+    for name in ("file", "link"):
+        (place / name).unlink(missing_ok=True)
+    tasks = [{**task, "register": f"r_{name}", "ignore_errors": True} for name, task in TASKS.items()]
+    every = ", ".join(f"'{name}': r_{name}" for name in TASKS)
+    tasks.append({"ansible.builtin.copy": {"content": f"{{{{ {{{every}}} | to_json }}}}", "dest": str(place / "results.json")}})
+    output = run(place, {"vars": {"holdfast_api": UNREACHABLE}, "tasks": tasks}, **environment)
     found = json.loads((place / "results.json").read_text())
-    return {name: {field: result.get(field) for field in FIELDS} for name, result in found.items()}, done.stdout + done.stderr
+    return {name: {field: result.get(field) for field in FIELDS} for name, result in found.items()}, output
 
 
 def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
@@ -79,3 +85,19 @@ def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
     assert not (tmp_path / "made").exists()
     assert SECRET not in json.dumps(forked)
     assert SECRET not in "".join(line for line in output.splitlines() if "play.yml" not in line and '"hosts"' not in line)
+
+
+def test_the_snapshot_job_is_installed_on_the_host_after_the_controller_made_its_token(tmp_path: pathlib.Path) -> None:
+    """The host's Python is a script that asks for a token once, so that the test needs neither systemd nor root."""
+    python, calls = tmp_path / "python", tmp_path / "calls"
+    python.write_text(
+        f"#!/bin/sh\ncat >/dev/null\n"
+        f"""if [ -e {calls} ]; then echo '{{"changed": true}}'; else echo '{{"needs": "token", "sealed": false}}'; fi\n"""
+        f"echo call >>{calls}\n"
+    )
+    python.chmod(0o755)
+    with SingleServer(HOLDFAST, tmp_path / "server") as server:
+        job = {"cluster_name": "test", "url": server.url, "schedule": {"to": str(tmp_path / "store")}}
+        variables = {"holdfast_api": server.options(), "ansible_python_interpreter": str(python), "ansible_pipelining": True}
+        run(tmp_path, {"vars": variables, "tasks": [{"holdfast.raft.snapshot_job": job}]})
+    assert calls.read_text().split() == ["call", "call"]
