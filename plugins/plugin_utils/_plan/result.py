@@ -88,7 +88,7 @@ class PlanResult(t.TypedDict, total=False):
 
     # Builds and restarts. The documentation of cluster_plan describes most of these.
     initialized: bool
-    settled: bool  # No API work is due.
+    settled: bool  # No API work is due, and no host changes.
     info: ModuleResult
     fresh: list[str]
     restarting: list[str]

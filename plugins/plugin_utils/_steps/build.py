@@ -35,12 +35,14 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     seal_key_due = _seal_key_due(plan, found)
     # These restart immediately, because the new configuration may have the seal key that they lack.
     stuck = [] if plan.leave_sealed else found["stuck"]
+    installing = [host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)]
     return {
         **_restart_entries(plan, found),
         "fresh": [*found["fresh"], *stuck],
         "restarting": [host for host in found["restarting"] if host not in stuck],
         **_membership(plan, found),
-        "installing": [host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)],
+        "installing": installing,
+        "settled": found["settled"] and not installing,  # Otherwise the summary would show the servers as they were before the run.
         "pki": pki,
         "certificates_due": found["certificates_due"],
         "seal_key_due": seal_key_due,

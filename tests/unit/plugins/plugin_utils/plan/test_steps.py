@@ -87,6 +87,13 @@ def test_a_host_that_is_up_to_date_is_not_visited_again(seen: ModuleResult, cert
     assert ("n1" in found["installing"]) is installs
 
 
+@pytest.mark.parametrize("certificates_due", [False, True])
+def test_the_summary_reads_the_servers_again_if_a_host_changes(certificates_due: bool) -> None:
+    servers = Servers(raft_preflight={**JUDGED, "settled": True, "certificates_due": certificates_due})
+    hosts = {host: {"_holdfast_node_seen": {"running": True}} for host in plan().members}
+    assert build.build(plan(hosts=hosts), servers, {})["settled"] is not certificates_due
+
+
 def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     judged = {**JUDGED, "initialized": False}
     assert build.build(plan(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")
