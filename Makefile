@@ -317,5 +317,6 @@ else
 	$(BIN)/python -m bench.playbooks
 	$(BIN)/python -m bench.raft_layer
 	$(BIN)/python -m bench.tokens
+	$(BIN)/python -m bench.conversion
 	$(BIN)/python -m bench.scheduled_snapshots
 endif
