@@ -110,7 +110,7 @@ def test_a_killed_run_goes_on(clusters: Clusters, old: str, new: str, servers: i
 
 @pytest.mark.live
 @pytest.mark.gate
-@pytest.mark.parametrize(("old", "new"), [("holdfast", "live"), ("vault", "bao")])
+@pytest.mark.parametrize(("old", "new"), [("holdfast", "live"), ("live", "holdfast"), ("vault", "bao")])
 def test_a_difference_puts_the_old_cluster_back(clusters: Clusters, old: str, new: str) -> None:
     pair = clusters(old, new, **ONE_KEY)
     pair.build()
