@@ -78,7 +78,7 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
             while stream.read(CHUNK):
                 pass  # gzip verifies its length and checksum only at the end
     except (EOFError, OSError, tarfile.TarError, zlib.error) as exc:
-        raise ArchiveError(_repacked(path) or f"{path} is not a complete snapshot: {exc}") from exc
+        raise ArchiveError(_repacked(path) or f"{path} is not a complete snapshot: {exc}; use another copy or snapshot") from exc
     missing = [name for name in MEMBERS if name not in hashes or (name != "state.bin" and not small[name])]
     if missing:
         raise ArchiveError(f"{path} is not a complete snapshot: {', '.join(missing)} missing")

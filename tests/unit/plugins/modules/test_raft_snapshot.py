@@ -62,7 +62,7 @@ def test_an_interrupted_download_keeps_the_old_file(lab: Lab, cluster: FakeClust
     before = path.read_bytes()
     cluster.state = b"another"
     lab.nodes["n1"].cut_download = True
-    with pytest.raises(ModuleFailed, match="not a complete snapshot"):
+    with pytest.raises(ModuleFailed, match=r"not a complete snapshot.*; use another copy"):
         run(lab.params(cluster, path=str(path)))
     assert path.read_bytes() == before
     assert os.listdir(path.parent) == ["a.snap"]
