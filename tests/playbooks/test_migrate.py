@@ -156,7 +156,9 @@ def test_restore_converts_only_with_consent(clusters: Clusters) -> None:
     said = pair.run(*restore, fails=True)
     assert "holdfast_convert=true" in said
     assert "left behind: transit/" in said
-    assert "holdfast_leave_behind=transit/" in pair.run(*restore, "-e", "holdfast_convert=true", fails=True)
+    said = pair.run(*restore, "-e", "holdfast_convert=true", fails=True)
+    assert "holdfast_leave_behind=transit/" in said
+    assert "--leave-behind" not in said
     assert not pair.new.serves()
     assert "unseal keys: proven" in pair.run(*restore, "-e", "holdfast_leave_behind=transit/")
     assert pair.new.call("GET", "app/data/a")["data"]["data"] == {"v": VALUE}

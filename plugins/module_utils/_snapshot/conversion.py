@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 Report = t.Dict[str, t.Any]
 SHOWN_LOGINS = 20
+CONVERTER_ADVICE = "; name each with --leave-behind to accept that"  # Modules and playbooks do not have this option.
 SPEC: _module.Spec = {
     "leave_behind": {"type": "list", "elements": "str", "default": []},
     "converter": {"type": "path"},
@@ -109,4 +110,6 @@ def refusal(report: Report) -> str:
     names = ",".join(dict.fromkeys(item["name"] for item in report.get("left_behind") or ()))
     unaccepted = any(not item["accepted"] for item in report.get("left_behind") or ())
     advice = [f"To go on without what is left behind, set leave_behind (in the playbooks: holdfast_leave_behind={names})"]
-    return ". ".join(text.rstrip(".") for text in [*(report.get("refusals") or ()), *(advice if unaccepted else ())])
+    return ". ".join(
+        text.replace(CONVERTER_ADVICE, "").rstrip(".") for text in [*(report.get("refusals") or ()), *(advice if unaccepted else ())]
+    )

@@ -191,7 +191,7 @@ class Migration:
                 proof = self._clusters.on_copy(
                     "migration_proof", state="compared", path=self._inventory, run_id=found.run_id, report=found.report
                 )
-                said = [f"equal in both clusters ({', '.join(f'{name}: {count}' for name, count in proof['counts'].items())})"]
+                said = describe_proof(proof)
                 self._advance("proven")
         if found.stage != "returning":
             return {"said": said}
@@ -279,6 +279,18 @@ class Migration:
             if time.monotonic() > deadline:
                 raise RaftError(f"timed out waiting for the servers of the cluster {plan.name} {what}; see their logs")
             time.sleep(POLL_INTERVAL_S)
+
+
+def describe_proof(proof: ModuleResult) -> list[str]:
+    """Return the lines that say what migration_proof has found equal, and what it has not compared."""
+    equal, excused = (", ".join(f"{name}: {count}" for name, count in proof[key].items()) for key in ("counts", "not_compared"))
+    mounts, fields = (", ".join(proof[key]) for key in ("settings_only", "fields_not_compared"))
+    return [
+        f"equal in both clusters ({equal})",
+        *([f"not compared ({excused})"] if excused else []),
+        *([f"not compared, so test them yourself: the contents of {mounts}"] if mounts else []),
+        *([f"not compared, because only one product has these fields ({fields})"] if fields else []),
+    ]
 
 
 def _merged(checked: conversion.Report, converted: conversion.Report) -> conversion.Report:
