@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import re
 import shutil
 import typing as t
 
@@ -157,7 +158,7 @@ def test_restore_converts_only_with_consent(clusters: Clusters) -> None:
     assert "holdfast_convert=true" in said
     assert "left behind: transit/" in said
     said = pair.run(*restore, "-e", "holdfast_convert=true", fails=True)
-    assert "holdfast_leave_behind=transit/" in said
+    assert re.search(r"holdfast_leave_behind=(agent-registry/,)?transit/\)", said)  # Vault 2 has the first mount from the start.
     assert "--leave-behind" not in said
     assert not pair.new.serves()
     assert "unseal keys: proven" in pair.run(*restore, "-e", "holdfast_leave_behind=transit/")
