@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import re
 import shutil
 import typing as t
 
@@ -110,7 +111,7 @@ def test_a_killed_run_goes_on(clusters: Clusters, old: str, new: str, servers: i
 
 @pytest.mark.live
 @pytest.mark.gate
-@pytest.mark.parametrize(("old", "new"), [("holdfast", "live"), ("vault", "bao")])
+@pytest.mark.parametrize(("old", "new"), [("holdfast", "live"), ("live", "holdfast"), ("vault", "bao")])
 def test_a_difference_puts_the_old_cluster_back(clusters: Clusters, old: str, new: str) -> None:
     pair = clusters(old, new, **ONE_KEY)
     pair.build()
@@ -156,7 +157,9 @@ def test_restore_converts_only_with_consent(clusters: Clusters) -> None:
     said = pair.run(*restore, fails=True)
     assert "holdfast_convert=true" in said
     assert "left behind: transit/" in said
-    assert "holdfast_leave_behind=transit/" in pair.run(*restore, "-e", "holdfast_convert=true", fails=True)
+    said = pair.run(*restore, "-e", "holdfast_convert=true", fails=True)
+    assert re.search(r"holdfast_leave_behind=(agent-registry/,)?transit/\)", said)  # Vault 2 has the first mount from the start.
+    assert "--leave-behind" not in said
     assert not pair.new.serves()
     assert "unseal keys: proven" in pair.run(*restore, "-e", "holdfast_leave_behind=transit/")
     assert pair.new.call("GET", "app/data/a")["data"]["data"] == {"v": VALUE}
