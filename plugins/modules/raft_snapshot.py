@@ -320,7 +320,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     found, contents = read(path, file)
     leader = cluster.leader()
     target = transfer.product_of(leader)
-    if target is None or not conversion.is_needed(contents.product, target):
+    if target is None or not compatibility.needs_conversion(contents.product, target):
         return {**send(module, cluster, file, found, contents), "conversion": []}
     if not (module.params["convert"] or module.params["leave_behind"]):
         refuse_conversion(module, leader, file, contents, target)

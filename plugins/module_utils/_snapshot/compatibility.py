@@ -7,8 +7,7 @@
 from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import conversion
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 SHAMIR = "shamir"
@@ -17,6 +16,11 @@ OTHER_KEY = (
     "Restore it into servers whose seal stanza names that cluster's key. If the playbook build generated that key, copy it to "
     "previous.seal.key in holdfast_secrets_dir, run the playbook build, and restore again"
 )
+
+
+def needs_conversion(source: Product | None, target: Product | None) -> bool:
+    """Return whether `target` can read a snapshot of `source` only after a conversion."""
+    return source is not None and target is not None and source != target and (source, target) != (VAULT, OPENBAO)
 
 
 def check_product(contents: SnapshotContents, url: str, target: Product | None) -> None:
@@ -29,7 +33,7 @@ def check_product(contents: SnapshotContents, url: str, target: Product | None) 
         )
     if target is None:
         raise Refused(f"{url} does not say whether it is holdfast, OpenBao or Vault. Nothing was sent; check it with the playbook status")
-    if not conversion.is_needed(source, target):
+    if not needs_conversion(source, target):
         return
     if target == HOLDFAST:
         raise Refused(

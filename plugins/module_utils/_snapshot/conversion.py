@@ -15,7 +15,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, seal_key_from_file, token_in
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
@@ -28,11 +28,6 @@ SPEC: _module.Spec = {
     "seal": {"type": "json", "no_log": True},
     "seal_key_file": {"type": "path", "no_log": False},
 }
-
-
-def is_needed(source: Product | None, target: Product | None) -> bool:
-    """Return whether `target` can read a snapshot of `source` only after a conversion."""
-    return source is not None and target is not None and source != target and (source, target) != (VAULT, OPENBAO)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -19,7 +19,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import conversion
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import compatibility, conversion
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
@@ -242,7 +242,7 @@ class Migration:
 
     @property
     def _converts(self) -> bool:
-        return conversion.is_needed(KINDS.get(self._record.source), KINDS.get(self._record.target))
+        return compatibility.needs_conversion(KINDS.get(self._record.source), KINDS.get(self._record.target))
 
     def _advance(self, stage: record.Stage) -> None:
         """Record a stage."""
