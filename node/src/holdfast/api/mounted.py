@@ -15,7 +15,9 @@ from holdfast.logical.response import ApiError, Operation, Response, unsupported
 from holdfast.storage.space_freeing import frees_space
 
 
-async def _read(_: HoldfastCore, request: Request) -> Response | None:
+async def _read(core: HoldfastCore, request: Request) -> Response | None:
+    if request.client is None:  # A login, such as the OIDC callback.
+        return await _write(core, request)
     mount = request.mount
     if mount is None or mount.engine is None:
         raise _not_found(request, mount)

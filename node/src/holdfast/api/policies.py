@@ -6,6 +6,7 @@ from __future__ import annotations
 from typing import Any
 
 from holdfast.core.core import HoldfastCore
+from holdfast.core.paths import Paths
 from holdfast.core.pipeline.mount_request import normalize_for_acl
 from holdfast.core.policy.acl import Acl
 from holdfast.core.policy.hcl import decode
@@ -91,17 +92,18 @@ async def _capabilities(core: HoldfastCore, request: Request) -> Response:
     entry = await core.unsealed().tokens.find(core.unsealed().tokens.salted(fields.string(request.data, "token")))
     if entry is None:
         raise ApiError(400, wrapped("invalid token"))
-    return await _capabilities_response(core, await core.unsealed().policies.acl(entry.policies), request.data)
+    return await _capabilities_response(core, (await core.unsealed().access.of(entry))[0], request.data)
 
 
 async def _capabilities_accessor(core: HoldfastCore, request: Request) -> Response:
     found = await core.unsealed().tokens.by_accessor(fields.string(request.data, "accessor"))
     if found is None:
         raise ApiError(400, wrapped("invalid accessor"))
-    return await _capabilities_response(core, await core.unsealed().policies.acl(found[1].policies), request.data)
+    return await _capabilities_response(core, (await core.unsealed().access.of(found[1]))[0], request.data)
 
 
-async def _capabilities_response(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Response:
+async def _capabilities_response(core: HoldfastCore, acl: Acl | None, data: dict[str, Any]) -> Response:
+    acl = acl or Acl((), Paths())  # The token's entity is disabled or deleted.
     paths = fields.strings(data, "paths") or fields.strings(data, "path")
     if not paths:
         raise ApiError(400, "paths must be supplied")

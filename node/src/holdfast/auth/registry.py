@@ -4,12 +4,17 @@
 from __future__ import annotations
 
 from holdfast.auth.approle.paths import AppRole
+from holdfast.auth.jwt.paths import Jwt, Oidc
+from holdfast.auth.kubernetes import Kubernetes
 from holdfast.auth.token.paths import TokenPaths
 from holdfast.auth.userpass import Userpass
 from holdfast.framework.backend import BackendType
 
 AUTH: dict[str, type[BackendType]] = {
     "approle": AppRole,
+    "jwt": Jwt,
+    "kubernetes": Kubernetes,
+    "oidc": Oidc,
     "token": TokenPaths,
     "userpass": Userpass,
 }

@@ -105,8 +105,10 @@ class TokenSettings:
         """Return the TTL, maximum TTL and period for the tokens of the role or user `record`."""
         return TokenLifetime(*(self._value(record, name) for name in ("token_ttl", "token_max_ttl", "token_period")))
 
-    def authentication(self, record: Record, address: str, name: str, metadata: Mapping[str, str]) -> Authentication:
-        """Return the properties of the token for a login from `address`.
+    def authentication(
+        self, record: Record, address: str, name: str, metadata: Mapping[str, str], alias: str = ""
+    ) -> Authentication:
+        """Return the properties of the token for a login from `address`. `alias` defaults to `name`.
 
         Raises ApiError 400 if the token must be bound to the client's address and that is not an IP address.
         """
@@ -123,6 +125,7 @@ class TokenSettings:
             no_default_policy=shown["token_no_default_policy"],
             bound_cidrs=tuple(bound),
             metadata=metadata,
+            alias=alias or name,
         )
 
 

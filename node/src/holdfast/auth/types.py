@@ -51,7 +51,8 @@ class TokenLifetime:
 class Authentication:
     """The identity behind a successful login, and the properties of its token.
 
-    The token's display name is the mount's path followed by `name`.
+    The token's display name is the mount's path followed by `name`. `alias` is the client's name in this auth method,
+    which decides its entity, or "" for none. `groups` has the alias names of its external groups.
     """
 
     policies: tuple[str, ...]
@@ -62,6 +63,8 @@ class Authentication:
     no_default_policy: bool = False
     bound_cidrs: tuple[str, ...] = ()
     metadata: Mapping[str, str] = field(default_factory=dict)
+    alias: str = field(default="", repr=False)
+    groups: tuple[str, ...] = ()
 
 
 @dataclass(slots=True, kw_only=True)

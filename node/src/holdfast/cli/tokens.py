@@ -148,9 +148,12 @@ def _needed(text: str) -> str:
 
 
 @click.command(cls=Command, short_help="Log in, and store the token for later commands.")
-@click.argument("words", nargs=-1, metavar="[TOKEN | username=NAME [password=-]]")
+@click.argument("words", nargs=-1, metavar="[TOKEN | username=NAME [password=-] | role=NAME]")
 @click.option(
-    "--method", type=click.Choice(["token", "userpass"]), default="token", help="For AppRole: write auth/approle/login."
+    "--method",
+    type=click.Choice(["token", "userpass", "oidc"]),
+    default="token",
+    help="For AppRole, JWT or Kubernetes: write auth/METHOD/login.",
 )
 @click.option("--path", default="", help="The method's mount path below auth/. The default is its name.")
 @click.option("--no-store", is_flag=True, help="Do not store the token.")
@@ -168,9 +171,12 @@ def login(
     no_print: bool,
     token_only: bool,
 ) -> None:
-    """Verify a TOKEN, or get one with a password, and store it in ~/.vault-token (BAO_TOKEN_PATH) for later commands.
+    """Verify a TOKEN or get one, and store it in ~/.vault-token (BAO_TOKEN_PATH) for later commands.
 
     A missing token or password is prompted for without echo. `-` reads it from standard input.
+
+    With -method=oidc, a browser opens, and the command waits for the provider's redirect to
+    `http://localhost:8250/oidc/callback`. It takes role=NAME, port=NUMBER and skip_browser=true.
     """
     if no_store and no_print:
         raise click.UsageError("-no-store and -no-print together do nothing")
@@ -178,7 +184,7 @@ def login(
     if method == "token":
         answer = _by_token(client.with_settings(wrap_ttl=""), words)
     else:  # A token that is stored must not be wrapped.
-        answer = _by_password(
+        answer = (_by_browser if method == "oidc" else _by_password)(
             client.with_settings(token="", wrap_ttl="" if keep else client.settings.wrap_ttl), path or method, words
         )
     if keep:
@@ -214,6 +220,16 @@ def _by_token(client: Client, words: tuple[str, ...]) -> dict[str, Any]:
     }
     lease = {"request_id": "", "lease_id": "", "lease_duration": 0, "renewable": False}
     return {**lease, "data": None, "warnings": None, "auth": auth}
+
+
+def _by_browser(client: Client, path: str, words: tuple[str, ...]) -> dict[str, Any]:
+    """Log in with OIDC and return the response."""
+    from holdfast.cli import oidc  # Its imports would slow down every other command.
+
+    given = {name: value for name, _, value in (word.partition("=") for word in words)}
+    if not set(given) <= set(oidc.KEYS):
+        raise click.UsageError(f"oidc takes only {', '.join(f'{name}=' for name in oidc.KEYS)}")
+    return oidc.log_in(client, given.get("mount", path).strip("/"), given)
 
 
 def _by_password(client: Client, path: str, words: tuple[str, ...]) -> dict[str, Any]:

@@ -24,6 +24,7 @@ from holdfast.barrier.keyring import BarrierError
 from holdfast.core.lifecycle.serving import ServingState
 from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.seal.health import SealHealth
+from holdfast.identity import records as identity
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError
 from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
@@ -35,6 +36,10 @@ _WRITE_TIMEOUT_S = 2.0  # Seconds that a finished download waits for that record
 _COUNT_TIMEOUT_S = (
     0.5  # Seconds that a scrape waits for the token count. If counting takes longer, a later scrape reports it.
 )
+_COUNTED = {
+    "vault.token.count": ("tokens", ID_PREFIX),
+    "vault.identity.entity.count": ("entities", identity.PREFIX + identity.record_key("entity")),
+}
 
 
 @runtime_checkable
@@ -68,7 +73,7 @@ class Metrics:
         self._logger = logger
         self._gained, self._lost = Tally(), Tally()
         self._since: float | None = None  # When this server became the leader.
-        self._tokens: int | None = None
+        self._counts: dict[str, int] = {}
         self._counted = -math.inf
         self._counting: asyncio.Task[None] | None = None
         if core.ha is not None:
@@ -83,7 +88,7 @@ class Metrics:
             add((self._lost,), now, (now - self._since) * 1000)
             self._since = None
         if event is not Event.CONFIGURATION:
-            self._tokens, self._counted = None, -math.inf
+            self._counts, self._counted = {}, -math.inf
 
     async def snapshot_saved(self, taken: float) -> None:
         """Record that a client has completely downloaded the snapshot that was taken at the time `taken`.
@@ -161,17 +166,20 @@ class Metrics:
         if period and self._core.is_active():
             if time.monotonic() - self._counted >= period and (self._counting is None or self._counting.done()):
                 self._counted = time.monotonic()
-                self._counting = asyncio.create_task(self._count_tokens())
+                self._counting = asyncio.create_task(self._count())
                 await asyncio.wait([self._counting], timeout=_COUNT_TIMEOUT_S)
-            if self._tokens is not None:
-                text = "Number of stored tokens."
-                yield gauge("vault.token.count", text, self._tokens, cluster=opened.name, namespace="root")
+            for name, count in self._counts.items():
+                text = f"Number of stored {_COUNTED[name][0]}."
+                yield gauge(name, text, count, cluster=opened.name, namespace="root")
 
-    async def _count_tokens(self) -> None:
+    async def _count(self) -> None:
         try:
-            self._tokens = sum([len(page) async for page in self._core.storage.scan(ID_PREFIX)])
+            scan = self._core.storage.scan
+            self._counts = {
+                name: sum([len(page) async for page in scan(prefix)]) for name, (_, prefix) in _COUNTED.items()
+            }
         except StorageError:
-            self._tokens, self._counted = None, -math.inf
+            self._counts, self._counted = {}, -math.inf
 
 
 def _raft(raft: RaftMembership, term: int, cluster: str) -> Iterator[Family]:

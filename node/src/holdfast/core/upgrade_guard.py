@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from holdfast.auth.token.records import ROLE_PREFIX
+from holdfast.identity import records as identity
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import RaftMembership
 
@@ -17,11 +18,16 @@ SAFEGUARDS_FORMAT: Final = (
     3  # The first format with logins, response wrapping and audit devices. Earlier versions enforce none of these.
 )
 ROLES_AND_MOVES_FORMAT: Final = 4  # The first format with token roles, moves of mounts and upgrades of KV mounts.
+IDENTITY_FORMAT: Final = 4  # The first format with entities, groups, and JWT, OIDC and Kubernetes logins.
 # A marker that is stored when an auth method is configured. It is a key because a snapshot reveals keys but not values.
 FORMAT_MARKER_KEY = "core/format"
+FORMAT_MARKERS = {SAFEGUARDS_FORMAT: FORMAT_MARKER_KEY, IDENTITY_FORMAT: "core/format-4"}  # By the method's format.
 MOVING_PREFIX = "core/moving/"  # Followed by the ID of a move of a mount whose old tokens are still being revoked.
 # For each format, the prefixes of the storage keys that exist only if its features are in use.
-_PREFIXES = {SAFEGUARDS_FORMAT: (FORMAT_MARKER_KEY, "audit/"), ROLES_AND_MOVES_FORMAT: (ROLE_PREFIX, MOVING_PREFIX)}
+_PREFIXES = {
+    SAFEGUARDS_FORMAT: (FORMAT_MARKER_KEY, "audit/"),
+    IDENTITY_FORMAT: (ROLE_PREFIX, MOVING_PREFIX, identity.PREFIX, FORMAT_MARKERS[IDENTITY_FORMAT]),
+}
 
 
 def later_prefixes(cluster: RaftMembership | None) -> tuple[str, ...]:

@@ -194,7 +194,7 @@ def _context(material: TlsMaterial) -> ssl.SSLContext:
     return material._context()
 
 
-class _Sockets:
+class Sockets:
     """The sockets of one call, tracked so that they can be shut down while a thread is blocked on them."""
 
     def __init__(self, unix_socket: str = "") -> None:
@@ -318,7 +318,7 @@ class RemoteClient:
 
         The call times out after DEADLINE seconds. Cancelling it closes the connection at once.
         """
-        sockets = _Sockets(self._unix_socket)
+        sockets = Sockets(self._unix_socket)
         loop = asyncio.get_running_loop()
         try:
             async with asyncio.timeout(DEADLINE):
@@ -328,10 +328,16 @@ class RemoteClient:
         finally:
             sockets.cut()
 
-    def _post(self, path: str, body: dict[str, Any], more: Mapping[str, str], sockets: _Sockets) -> dict[str, Any]:
+    def _post(self, path: str, body: dict[str, Any], more: Mapping[str, str], sockets: Sockets) -> dict[str, Any]:
         url = f"{self.address}/v1/{path}"
         for _ in range(_MAX_REDIRECTS + 1):
-            status, headers, text = self._send(url, json.dumps(body).encode(), more, sockets)
+            status, headers, text = self.send(
+                "PUT",
+                url,
+                json.dumps(body).encode(),
+                {"Content-Type": "application/json", "X-Vault-Request": "true", **more},
+                sockets,
+            )
             if status not in _REDIRECTS:
                 return _document(status, text, url.startswith("https:"))
             try:
@@ -346,7 +352,10 @@ class RemoteClient:
             url = target
         raise RemoteError(f"the remote server responded with more than {_MAX_REDIRECTS} redirects")
 
-    def _send(self, url: str, body: bytes, more: Mapping[str, str], sockets: _Sockets) -> tuple[int, Any, bytes]:
+    def send(
+        self, method: str, url: str, body: bytes | None, headers: Mapping[str, str], sockets: Sockets
+    ) -> tuple[int, Any, bytes]:
+        """Send one request, and return the response's status, headers and body. This blocks. Raises RemoteError."""
         import urllib3  # see `prepare`
 
         options: dict[str, Any] = {
@@ -360,14 +369,7 @@ class RemoteClient:
         try:
             with urllib3.PoolManager(**options) as pool:
                 pool.pool_classes_by_scheme = sockets.pools()
-                response = pool.request(
-                    "PUT",
-                    url,
-                    body=body,
-                    headers={"Content-Type": "application/json", "X-Vault-Request": "true", **more},
-                    redirect=False,
-                    preload_content=False,
-                )
+                response = pool.request(method, url, body=body, headers=headers, redirect=False, preload_content=False)
                 text = response.read(_MAX_RESPONSE_BYTES)
                 response.release_conn()
                 return response.status, response.headers, text

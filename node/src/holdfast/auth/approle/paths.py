@@ -99,7 +99,7 @@ class AppRole(AuthMethod):
         record = secret.record if secret is not None else {}
         secret_ids.check_address(role.record, record, request.address)
         metadata = {**(record.get("metadata") or {}), "role_name": role.name}
-        who = roles.SETTINGS.authentication(role.record, request.address, "", metadata)
+        who = roles.SETTINGS.authentication(role.record, request.address, "", metadata, role.record["role_id"])
         if (own := record.get("token_cidr_list")) and not role.record.get("token_strictly_bind_ip"):
             who = replace(who, bound_cidrs=tuple(networks.checked(own, "token_bound_cidrs", masked=False)))
         if secret is None or not record["secret_id_num_uses"]:

@@ -7,6 +7,7 @@ import json
 import secrets
 import string
 import time
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
@@ -17,8 +18,8 @@ _FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
 _BOUND_CIDRS_FORMAT = (
     3  # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
 )
-_ROLE_FORMAT = 4  # The format of entries with a role, whose limits an earlier version would not apply at renewal.
-_OPTIONAL = ("bound_cidrs", "internal_meta", "role")
+_ROLE_FORMAT = 4  # The format of entries with a role or an entity, whose limits an earlier version would not apply.
+_OPTIONAL = ("bound_cidrs", "internal_meta", "role", "entity_id")
 
 
 def random_text(length: int = 24) -> str:
@@ -34,6 +35,7 @@ class TokenEntry:
     - `expires`: None if the token never expires.
     - `internal_meta`: never shown to clients. For login and wrapping tokens, it holds the issuer's `mount_accessor`.
     - `role`: the token role that the token was created with, or "".
+    - `entity_id`: the entity whose policies the token also has, or "".
     """
 
     accessor: str
@@ -54,13 +56,14 @@ class TokenEntry:
     bound_cidrs: list[str] | None = None
     internal_meta: dict[str, str] | None = None
     role: str = ""
+    entity_id: str = ""
     # Unknown fields written by a later version. They are preserved.
     more: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def to_bytes(self) -> bytes:
         """Serialise the token's entry as JSON for storage."""
         stored = {name: value for name, value in asdict(self).items() if value or name not in _OPTIONAL}
-        number = _ROLE_FORMAT if self.role else _BOUND_CIDRS_FORMAT if self.bound_cidrs else _FORMAT
+        number = _ROLE_FORMAT if self.role or self.entity_id else _BOUND_CIDRS_FORMAT if self.bound_cidrs else _FORMAT
         return json.dumps({"format": number, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
 
     @classmethod
@@ -104,25 +107,27 @@ _FIELDS = frozenset(item.name for item in fields(TokenEntry)) - {"more"}
 @dataclass(slots=True)
 class Client:
     """An authenticated caller: its token's entry and salted ID, and whether this request is the token's last use
-    (`spent`).
+    (`spent`). `identity_policies` is set when its permissions are checked.
     """
 
     entry: TokenEntry
     salted: str
     spent: bool = False
+    identity_policies: Sequence[str] = ()
 
 
-def auth_body(token: str, entry: TokenEntry) -> dict[str, Any]:
+def auth_body(token: str, entry: TokenEntry, identity_policies: Sequence[str] = ()) -> dict[str, Any]:
     """Return the `auth` field of a response that issues or renews a token."""
     return {
         "client_token": token,
         "accessor": entry.accessor,
-        "policies": entry.policies,
+        "policies": sorted({*entry.policies, *identity_policies}),
         "token_policies": entry.policies,
+        **({"identity_policies": list(identity_policies)} if identity_policies else {}),
         "metadata": entry.meta,
         "lease_duration": entry.remaining(),
         "renewable": entry.renewable,
-        "entity_id": "",
+        "entity_id": entry.entity_id,
         "token_type": "service",
         "orphan": not entry.parent,
         "mfa_requirement": None,

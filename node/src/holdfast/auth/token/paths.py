@@ -17,6 +17,7 @@ from holdfast.framework.backend import BackendType
 from holdfast.framework.pagination import PAGE, list_page, listing, page_bounds
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View, repeated
+from holdfast.identity.store import IdentityStore
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Response, wrapped
@@ -48,7 +49,7 @@ _CREATE = (
     Parameter("meta", "map", "String metadata that is shown with the token."),
     Parameter("metadata", "map", "An alias of meta.", same_as="meta"),
     Parameter("type", help="The token type. Only service is supported."),
-    Parameter("entity_alias", help="Rejected, because entities are not supported."),
+    Parameter("entity_alias", help="With a role that allows it, the alias of the token's entity.", normalize=str.lower),
 )
 
 
@@ -69,14 +70,18 @@ class TokenPaths(BackendType):
         has_policy: Callable[[str], Awaitable[object]],
         renewal: Callable[[TokenEntry], Awaitable[tuple[TtlLimits, TokenLifetime]]],
         check_format: Callable[[], None],
+        identities: IdentityStore,
+        accessor: str,
     ) -> None:
         """Create the backend.
 
         - `view` holds the token roles.
         - `renewal` returns the current TTL limits and lifetime from the auth method that issued a token.
         - `check_format` raises ApiError 400 if token roles cannot be used yet, because an upgrade is not finished.
+        - `accessor` is that of this mount, to which the aliases of `entity_alias` belong.
         """
         super().__init__(view, limits)
+        self._identities, self._accessor = identities, accessor
         self._tokens = tokens
         self._has_policy = has_policy
         self._renewal = renewal
@@ -150,6 +155,7 @@ class TokenPaths(BackendType):
             renewable=fields.boolean(data, "renewable", default=True),
             meta=fields.pairs(data, "meta") or fields.pairs(data, "metadata"),
             bound_cidrs=None if orphan else caller.entry.bound_cidrs,
+            entity_id="" if orphan else caller.entry.entity_id,
         )
         explicit_max, warnings = entry.explicit_max_ttl, list[str]()
         if role is not None:
@@ -169,25 +175,36 @@ class TokenPaths(BackendType):
         if token:
             warnings.append("Supplying a custom ID for the token is less secure than having one generated.")
         token = token or "s." + random_text()
+        if alias := fields.string(data, "entity_alias"):
+            entry.entity_id = await self._identities.log_in(self._accessor, alias, None, ())
         await self._tokens.create(token, entry)
         for name in entry.policies:
             if not await self._has_policy(name):
                 warnings.append(f'Policy "{name}" does not exist')
-        return Response(auth=auth_body(token, entry), warnings=warnings or None, display_name=entry.display_name)
+        return Response(auth=await self._auth(token, entry), warnings=warnings or None, display_name=entry.display_name)
+
+    async def _auth(self, token: str, entry: TokenEntry) -> dict[str, Any]:
+        return auth_body(token, entry, await self._identities.policies(entry.entity_id))
+
+    async def _described(self, token: str, entry: TokenEntry) -> Response:
+        data = _about(token, entry)
+        if policies := await self._identities.policies(entry.entity_id):
+            data |= {"identity_policies": policies, "external_namespace_policies": {}}
+        return Response(data)
 
     async def _lookup_self(self, request: AuthRequest) -> Response:
-        return Response(_about(request.token, _caller(request).entry))
+        return await self._described(request.token, _caller(request).entry)
 
     async def _lookup(self, request: AuthRequest) -> Response:
         token = fields.string(request.data, "token") or request.token
         entry = await self._tokens.find(self._tokens.salted(token))
         if entry is None:
             raise ApiError(403, "bad token")
-        return Response(_about(token, entry))
+        return await self._described(token, entry)
 
     async def _lookup_accessor(self, request: AuthRequest) -> Response:
         _, entry = await self._by_accessor(request)
-        return Response(_about("", entry))
+        return await self._described("", entry)
 
     async def _by_accessor(self, request: AuthRequest) -> tuple[str, TokenEntry]:
         accessor = fields.string(request.data, "accessor")
@@ -257,7 +274,7 @@ class TokenPaths(BackendType):
             entry.last_renewal = now
 
         entry = await self._tokens.update(salted, change)
-        return Response(auth=auth_body(token, entry), warnings=warnings or None)
+        return Response(auth=await self._auth(token, entry), warnings=warnings or None)
 
     async def _revoke_self(self, request: AuthRequest) -> None:
         await self._tokens.revoke(_caller(request).salted)
@@ -349,10 +366,11 @@ def _check_request(request: AuthRequest, role: Record | None) -> None:
         raise ApiError(400, "batch tokens are not supported" if kind == "batch" else "invalid 'token_type' value")
     if fields.integer(data, "num_uses") < 0:
         raise ApiError(400, "number of uses cannot be negative")
-    if data.get("entity_alias"):
-        if role is not None:
-            raise ApiError(400, "'entity_alias' is not supported, because there are no entities; leave it out")
-        raise ApiError(400, "'entity_alias' is only allowed in combination with token role")
+    if alias := fields.string(data, "entity_alias"):
+        if role is None:
+            raise ApiError(400, "'entity_alias' is only allowed in combination with token role")
+        if not roles.allows_alias(role, alias):
+            raise ApiError(400, "invalid 'entity_alias' value; the role's allowed_entity_aliases must match it")
     token = fields.string(data, "id")
     if token and not sudo:
         raise ApiError(400, "root or sudo privileges required to specify token id")
@@ -442,7 +460,7 @@ def _about(token: str, entry: TokenEntry) -> dict[str, Any]:
         "creation_time": int(entry.creation_time),
         "creation_ttl": int(entry.ttl),
         "display_name": entry.display_name,
-        "entity_id": "",
+        "entity_id": entry.entity_id,
         "expire_time": None if entry.expires is None else fields.format_time(entry.expires),
         "explicit_max_ttl": int(entry.explicit_max_ttl),
         "id": token,

@@ -44,7 +44,7 @@ PARAMETERS = (
     Parameter("orphan", "bool", "Create the tokens without a parent."),
     Parameter("renewable", "bool", "Whether the tokens can be renewed; true by default."),
     Parameter("path_suffix", help="Appended to the tokens' path, so that they can be revoked by prefix."),
-    Parameter("allowed_entity_aliases", "[]string", "Stored and shown, but has no effect.", normalize=str.lower),
+    Parameter("allowed_entity_aliases", "[]string", "Patterns for the entity_alias of new tokens.", normalize=str.lower),
     Parameter("token_type", help="service or default-service."),
     *(_SHARED["token_" + name] for name in ("no_default_policy", "num_uses", *_LEGACY)),
     *(
@@ -127,6 +127,11 @@ def _token_type(name: str) -> int:
     if name not in _TYPES:
         raise ApiError(400, f"invalid 'token_type' value \"{name}\"")
     return _TYPES[name]
+
+
+def allows_alias(role: Record, alias: str) -> bool:
+    """Return whether a token of the role may get the entity with this alias."""
+    return _matches_any(role["allowed_entity_aliases"] or (), alias.lower())
 
 
 def forces_service(role: Record) -> bool:

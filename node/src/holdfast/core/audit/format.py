@@ -24,6 +24,7 @@ MountOf = Callable[[str], MountEntry | None]
 
 _PLACEHOLDER = b"\0"  # A placeholder for the data. This byte cannot occur in JSON.
 _REMEMBERED = 256  # Number of client IDs that are kept for reuse.
+_ISSUED_FIELDS = ("policies", "token_policies", "identity_policies", "metadata", "num_uses", "entity_id", "token_type")
 _NAMESPACE = {"id": "root"}
 # The messages of these errors may echo the request. So `error` holds only the category, and the message is hashed as
 # data.
@@ -114,6 +115,7 @@ class EntryFormatter:
         token = self._hash(request.token)
         caller = request.client.entry if request.client is not None else None
         accessor = self._accessor(caller.accessor) if caller is not None else ""
+        inherited = request.client.identity_policies if request.client is not None else ()
         auth: dict[str, Any] = {"token_type": "default"}
         if caller is not None:
             counted = (
@@ -127,8 +129,10 @@ class EntryFormatter:
                 client_token=token,
                 accessor=accessor,
                 display_name=caller.display_name,
-                policies=caller.policies,
+                policies=sorted({*caller.policies, *inherited}) if inherited else caller.policies,
                 token_policies=caller.policies,
+                identity_policies=inherited,
+                entity_id=caller.entity_id,
                 policy_results=judged and {"allowed": allowed or request.acl is not None},
                 metadata=caller.meta,
                 remaining_uses=max(caller.num_uses, 0) + counted,  # Includes the current use.
@@ -138,7 +142,7 @@ class EntryFormatter:
             )
         about = _without_empty(
             id=request.request_id,
-            client_id=caller and _client_id(*caller.policies),
+            client_id=caller and (caller.entity_id or _client_id(*caller.policies)),
             operation="create" if request.creates else request.operation and request.operation.value,
             **_mount(mount, "mount_running_version"),
             client_token=token,
@@ -187,10 +191,7 @@ class EntryFormatter:
             client_token=self._hash(auth.get("client_token")),
             accessor=self._accessor(auth.get("accessor")),
             display_name=answer.display_name,
-            **{
-                name: auth.get(name)
-                for name in ("policies", "token_policies", "metadata", "num_uses", "entity_id", "token_type")
-            },
+            **{name: auth.get(name) for name in _ISSUED_FIELDS},
             token_ttl=auth.get("lease_duration"),
         )
 

@@ -31,9 +31,10 @@ from holdfast.core.login.issuer import TokenIssuer
 from holdfast.core.login.lockout import LockedUsers
 from holdfast.core.mounts.entry import MountEntry, read_tables
 from holdfast.core.mounts.moves import MountMoves
-from holdfast.core.mounts.table import MountTable
+from holdfast.core.mounts.table import Mount, MountTable
 from holdfast.core.mounts.upgrades import MountUpgrades
 from holdfast.core.paths import Paths
+from holdfast.core.policy.access import Access
 from holdfast.core.policy.store import PolicyStore
 from holdfast.core.seal import rekey_response
 from holdfast.core.seal.configured import ConfiguredSeals
@@ -42,8 +43,11 @@ from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.migration import SealMigration
 from holdfast.core.seal.rekey import Rekey
 from holdfast.core.seal.rotation import KeyRotation
-from holdfast.core.upgrade_guard import ROLES_AND_MOVES_FORMAT, require_format
+from holdfast.core.upgrade_guard import IDENTITY_FORMAT, ROLES_AND_MOVES_FORMAT, require_format
 from holdfast.core.wrapping import Wrapping
+from holdfast.identity import records as identity
+from holdfast.identity.paths import IdentityPaths
+from holdfast.identity.store import IdentityStore
 from holdfast.logical.ttl import TtlLimits
 from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
@@ -138,13 +142,19 @@ class UnsealedState:
         self._tasks: set[asyncio.Task[None]] = set()
         self.barrier = Barrier(storage)
         self.policies = PolicyStore(self.barrier, paths, cluster)
-        self.mounts = MountTable(
-            self.barrier, self._retire, limits or TtlLimits(), self._interrupted, self._token_paths
-        )
+        built_in = {"auth/token/": self._token_paths, "identity/": self._identity_paths}
+        self.mounts = MountTable(self.barrier, self._retire, limits or TtlLimits(), self._interrupted, built_in)
         self.tokens = TokenStore(self.barrier, self.mounts)
+        self.identities = IdentityStore(
+            self.barrier.view(identity.PREFIX),
+            self.tokens.salted,
+            lambda: cluster is None or cluster.format >= IDENTITY_FORMAT,
+        )
+        self.access = Access(self.policies, self.identities, paths)
         self.moves = MountMoves(self.barrier, self.mounts, self.tokens.revocations.revoke_below, self._interrupted)
         self.upgrades = MountUpgrades(self.barrier, self.mounts, logger)
-        self.logins = TokenIssuer(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or LockoutConfig()))
+        locked = LockedUsers(self.barrier, lockouts or LockoutConfig())
+        self.logins = TokenIssuer(self.mounts, self.tokens, locked, self.identities)
         self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
         self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
         self.data_keys = KeyRotation(storage, self.barrier, cluster, logger)
@@ -166,10 +176,25 @@ class UnsealedState:
         await self.tokens.revocations.revoke_issued_by(entry.prefix, entry.accessor)
         await self.logins.locked.retire(entry)
 
-    def _token_paths(self, limits: TtlLimits) -> TokenPaths:
-        check_format = partial(require_format, self._cluster, ROLES_AND_MOVES_FORMAT, "a token role")
-        roles = self.barrier.view(ROLE_PREFIX)
-        return TokenPaths(roles, limits, self.tokens, self.policies.get, self.logins.renewal, check_format)
+    def _token_paths(self, mount: Mount) -> TokenPaths:
+        return TokenPaths(
+            self.barrier.view(ROLE_PREFIX),
+            mount.limits,
+            self.tokens,
+            self.policies.get,
+            self.logins.renewal,
+            partial(require_format, self._cluster, ROLES_AND_MOVES_FORMAT, "a token role"),
+            self.identities,
+            mount.entry.accessor,
+        )
+
+    def _identity_paths(self, _: Mount) -> IdentityPaths:
+        def auth_mount(accessor: str) -> tuple[str, str] | None:
+            found = self.mounts.by_accessor(accessor)
+            return (found.entry.prefix, found.entry.type) if found and found.entry.table == "auth" else None
+
+        check_format = partial(require_format, self._cluster, IDENTITY_FORMAT, "an entity or group")
+        return IdentityPaths(self.identities, auth_mount, check_format)
 
     async def _tend(self) -> None:
         await asyncio.sleep(_RETRY_DELAY_S)  # Let a new leader do its more urgent work first.
@@ -305,6 +330,7 @@ class UnsealedState:
         if not went_on or contents.keyring_version != now:
             self.barrier.open(keyring, contents.keyring_version)
         self.policies.forget()
+        self.identities.forget()
         self.tokens.forget(contents.salt, contents.signing_key)
         self.mounts.adopt(contents.mounts, contents.auth)
         self.name, self.cluster_id = contents.name, contents.cluster_id
@@ -417,6 +443,7 @@ class UnsealedState:
         self.audit.close()
         self.barrier.close()
         self.policies.forget()
+        self.identities.forget()
         self.tokens.forget()
         # A remaining reference to this object must not keep any key alive.
         self._contents = self._used = self._keyring = None

@@ -16,6 +16,7 @@ from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, LoginRe
 from holdfast.core.login.lockout import LockedUsers, identifier
 from holdfast.core.mounts.inflight import logins_at
 from holdfast.core.mounts.table import Mount, MountTable
+from holdfast.identity.store import IdentityStore
 from holdfast.logical.response import ApiError, Response, StandbyError, client_gone, denied
 from holdfast.logical.ttl import TtlLimits, time_to_live
 from holdfast.storage.types import Version
@@ -24,7 +25,8 @@ from holdfast.storage.types import Version
 class TokenIssuer:
     """The issuer of login tokens on an unsealed server. It also enforces user lockout."""
 
-    def __init__(self, mounts: MountTable, tokens: TokenStore, locked: LockedUsers) -> None:
+    def __init__(self, mounts: MountTable, tokens: TokenStore, locked: LockedUsers, identities: IdentityStore) -> None:
+        self._identities = identities
         self._mounts = mounts
         self._tokens = tokens
         self.locked = locked
@@ -80,7 +82,11 @@ class TokenIssuer:
         self.locked.succeeded(mount.entry, alias)
         if not isinstance(answer, LoginResponse):
             return answer
-        entry, warnings = _token_for(answer.who, mount, request.path)
+        who = answer.who
+        entry, warnings = _token_for(who, mount, request.path)
+        if who.alias:
+            entry.entity_id = await self._identities.log_in(mount.entry.accessor, who.alias, who.metadata, who.groups)
+        identity_policies = await self._identities.policies(entry.entity_id)
         token = "s." + random_text()
         below = mount.entry.data
 
@@ -93,7 +99,7 @@ class TokenIssuer:
 
         await (answer.spend(commit) if answer.spend is not None else commit({}, {}, ()))
         return Response(
-            auth=auth_body(token, entry),
+            auth=auth_body(token, entry, identity_policies),
             warnings=[*(answer.warnings or ()), *warnings] or None,
             display_name=entry.display_name,
         )

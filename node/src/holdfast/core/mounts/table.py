@@ -23,7 +23,7 @@ from holdfast.core.mounts.entry import (
     whole_table,
 )
 from holdfast.core.mounts.inflight import InflightWrites
-from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY, SAFEGUARDS_FORMAT
+from holdfast.core.upgrade_guard import FORMAT_MARKERS, SAFEGUARDS_FORMAT
 from holdfast.engines.registry import ENGINES
 from holdfast.framework.backend import BackendType, Upgrading
 from holdfast.framework.routes import NO_PARAMS, MountRoute
@@ -84,17 +84,17 @@ class MountTable:
         retire: Callable[[MountEntry], Awaitable[None]],
         limits: TtlLimits,
         interrupted: Callable[[], None],
-        tokens: Callable[[TtlLimits], BackendType],
+        built_in: Mapping[str, Callable[[Mount], BackendType]],
     ) -> None:
         """Create an empty table.
 
         - `retire(entry)` cleans up what a disabled mount has left elsewhere, such as its tokens.
         - `interrupted()` is called when an unmount is interrupted. `finish` must be run later.
-        - `tokens` creates the backend for `auth/token/`.
+        - `built_in` creates the backends that need parts of the core, by API path.
         """
         self._interrupted = interrupted
         self.limits = limits
-        self._tokens = tokens
+        self._built_in = built_in
         self._barrier = barrier
         self._retire = retire
         self.lock = asyncio.Lock()
@@ -177,8 +177,8 @@ class MountTable:
         mount = Mount(entry, len(entry.prefix), TtlLimits())
         self._lease(mount)
         view = self._barrier.view(entry.data)
-        if entry.prefix == AUTH_PATH + "token/":
-            mount.engine = self._tokens(mount.limits)
+        if entry.prefix in self._built_in:
+            mount.engine = self._built_in[entry.prefix](mount)
         elif entry.next_options:
             mount.engine = Upgrading(view, mount.limits)
         elif (kind := (AUTH if entry.table == "auth" else ENGINES).get(entry.type)) is not None:
@@ -339,10 +339,11 @@ class MountTable:
         """
         if entry.table != "auth":
             return {}
-        version = await self._barrier.version(FORMAT_MARKER_KEY)
+        since = max(SAFEGUARDS_FORMAT, AUTH.get(entry.type, BackendType).since)
+        version = await self._barrier.version(FORMAT_MARKERS[since])
         if version == ABSENT:
-            version = await self._barrier.transaction({}, {FORMAT_MARKER_KEY: b"%d" % SAFEGUARDS_FORMAT})
-        return {FORMAT_MARKER_KEY: version}
+            version = await self._barrier.transaction({}, {FORMAT_MARKERS[since]: b"%d" % since})
+        return {FORMAT_MARKERS[since]: version}
 
     async def _still_current(self, key: str, version: Version) -> bool:
         """Return whether a mount change that this server has just stored is still in storage, so that it may be applied

@@ -454,8 +454,10 @@ class Pipeline:
 
     async def _permits(self, state: UnsealedState, request: Request, route: Route, client: Client) -> Acl | None:
         """Return the caller's ACL if it permits the request, and None otherwise."""
-        acl = await state.policies.acl(client.entry.policies)
+        acl, client.identity_policies = await state.access.of(client.entry)
         operation = request.operation
+        if acl is None:
+            return None
         if acl.root or request.auth_requirement is not AuthRequirement.REQUIRED or operation is Operation.HELP:
             return acl
         assert operation is not None

@@ -88,7 +88,8 @@ def merged_parameters(one: Rules, two: Rules) -> Rules:
 class Rule:
     """One path block of a policy.
 
-    `path` is canonical and lacks the final "*" of a prefix rule. `expires` is a Unix time.
+    `path` is canonical and lacks the final "*" of a prefix rule. `expires` is a Unix time. A `templated` rule
+    has identity templates in its path, and applies only after they are expanded (core/policy/templates.py).
     """
 
     path: str
@@ -96,6 +97,7 @@ class Rule:
     segments: bool
     permission: Permission
     expires: float = math.inf
+    templated: bool = False
 
 
 class Acl:
@@ -114,13 +116,17 @@ class Acl:
         self._caseless: dict[int, Acl] = {}
         self.since, self.until = -math.inf, math.inf
         now = time.time()
+        self.rules: list[Rule] = []
+        self.templated: list[Rule] = []
         for rules in policies:
             for rule in rules:
-                if rule.expires > now:
-                    self.until = min(self.until, rule.expires)
-                    self._add(rule)
-                else:
+                if rule.expires <= now:
                     self.since = max(self.since, rule.expires)
+                    continue
+                self.until = min(self.until, rule.expires)
+                (self.templated if rule.templated else self.rules).append(rule)
+        for rule in self.rules:
+            self._add(rule)
         self._lengths = sorted({len(prefix) for prefix in self._prefix}, reverse=True)
 
     def _add(self, rule: Rule) -> None:

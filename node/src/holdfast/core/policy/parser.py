@@ -10,6 +10,7 @@ from typing import Any
 
 from holdfast import durations
 from holdfast.core.paths import Paths
+from holdfast.core.policy import templates
 from holdfast.core.policy.acl import Permission, Rule, merged_parameters
 from holdfast.core.policy.hcl import PolicySyntaxError, parse
 from holdfast.core.policy.list_filter import check_filter
@@ -38,30 +39,23 @@ def parse_policy(text: str, paths: Paths) -> list[Rule]:
 
 
 def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
-    """Return the effective rules of a policy, and a warning for each rule that is ignored. Raises PolicySyntaxError.
-
-    Rules with an identity template in their path are ignored, as OpenBao ignores them for tokens without an entity.
-    """
+    """Return the rules of a policy, and a warning for each rule that can never apply. Raises PolicySyntaxError."""
     rules = all_rules(text, paths)
-    warnings = [_template_warning(path, rule) for path, rule in rules if "{{" in rule.path]
-    return [rule for _, rule in rules if "{{" not in rule.path], warnings
+    warnings = [
+        f'the rule for path "{path}" never applies, because {name} is not an identity template; see docs/identity.md'
+        for path, _ in rules
+        for name in templates.unknown(path)[:1]
+    ]
+    return [rule for _, rule in rules], warnings
 
 
 def all_rules(text: str, paths: Paths) -> list[tuple[str, Rule]]:
-    """Return every rule of a policy, even with a template, together with its path as written. Raises PolicySyntaxError."""
+    """Return every rule of a policy together with its path as written. Raises PolicySyntaxError."""
     attributes, blocks = parse(text)
     unknown = set(attributes) - {"name", "comment"}
     if unknown:
         raise PolicySyntaxError(f'invalid key "{min(unknown)}"; a policy holds path blocks only')
     return [(path, _rule(path, body, paths)) for path, body in blocks]
-
-
-def _template_warning(path: str, rule: Rule) -> str:
-    effect = "denies" if "deny" in rule.permission.capabilities else "grants"
-    return (
-        f'the rule for path "{path}" {effect} nothing: this server does not support identity templates. '
-        "Write a separate policy for each user, with the literal path"
-    )
 
 
 def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
@@ -106,9 +100,10 @@ def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
     prefix = path.endswith("*")
     if path.startswith("//"):  # One leading slash is allowed. With two, the rule can never match a request.
         return Rule(path, prefix, False, permission, _expires(where, body))
-    path = paths.canonical(path.removesuffix("*") if prefix else path, final_slash=prefix)
+    path, templated = path.removesuffix("*"), "{{" in path
+    path = path.removeprefix("/") if templated else paths.canonical(path, final_slash=prefix)
     segments = path.startswith("+/") or "/+" in path or path == "+"
-    return Rule(path, prefix, segments, permission, _expires(where, body))
+    return Rule(path, prefix, segments, permission, _expires(where, body), templated)
 
 
 def _balanced(path: str) -> bool:

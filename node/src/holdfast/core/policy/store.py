@@ -55,6 +55,14 @@ path "sys/capabilities-self" {
     capabilities = ["update"]
 }
 
+# Allow a token to look up its own entity
+path "identity/entity/id/{{identity.entity.id}}" {
+    capabilities = ["read"]
+}
+path "identity/entity/name/{{identity.entity.name}}" {
+    capabilities = ["read"]
+}
+
 # Allow a token to manage its own cubbyhole
 path "cubbyhole/*" {
     capabilities = ["create", "read", "update", "delete", "list", "scan"]
@@ -104,7 +112,7 @@ class Policy:
             "CASRequired": self.cas_required,
             "Raw": self.text,
             "Type": 0,
-            "Templated": False,
+            "Templated": "{{" in self.text,
             "Modified": self.modified,
         }
         return json.dumps(fields).encode()
@@ -268,7 +276,7 @@ class PolicyStore:
             await self._barrier.transaction({}, {}, (PREFIX + name,))
 
     async def acl(self, names: Iterable[str]) -> Acl:
-        """Return the compiled ACL for a token with the named policies. Unknown policies grant nothing."""
+        """Return the compiled ACL for a token with the named policies. Unknown policies and templates grant nothing."""
         key = tuple(names)
         if "root" in key:
             return _ROOT

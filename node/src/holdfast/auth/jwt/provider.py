@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An identity provider: its discovery document, its signing keys and its endpoints."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import math
+import time
+from collections.abc import Collection
+from typing import Any
+from urllib.parse import quote_plus, urlencode
+
+from holdfast.auth import signatures
+from holdfast.auth.records import Record
+from holdfast.auth.signatures import PublicKey, UnknownKey
+from holdfast.remote.client import RemoteError
+from holdfast.remote.service import Service, is_url
+
+_WELL_KNOWN = "/.well-known/openid-configuration"
+_REFRESH_PAUSE_S = 5.0  # Anyone can send a token with an unknown key, so that must not cause a request each time.
+_MAX_AGE_S = 900.0  # A key that the provider has withdrawn stops working after this time.
+
+
+class Provider:
+    """The provider that one version of the settings describes. Methods raise RemoteError if it fails."""
+
+    def __init__(self, config: Record) -> None:
+        self.config = config
+        self._service = Service(config["oidc_discovery_ca_pem"] or config["jwks_ca_pem"])
+        self._discovery: dict[str, Any] = {}
+        self._keys: list[PublicKey] = []
+        self._loaded = self._tried = -math.inf
+        self._loading: asyncio.Task[str] | None = None
+
+    @property
+    def issuer(self) -> str:
+        """Return the `iss` claim that tokens must have, or "" if any will do. Call `load` first."""
+        return str(self.config["bound_issuer"] or self._discovery.get("issuer", ""))
+
+    async def load(self, *, again: bool = False) -> None:
+        """Fetch the discovery document and the keys, unless they are recent. Concurrent callers share one attempt."""
+        now = time.monotonic()
+        if not again and now - self._loaded < _MAX_AGE_S:
+            return
+        if self._loading is None or (self._loading.done() and now - self._tried >= _REFRESH_PAUSE_S):
+            self._loading = asyncio.create_task(self._attempt())
+        if problem := await asyncio.shield(self._loading):
+            raise RemoteError(problem)
+
+    async def _attempt(self) -> str:
+        """Load everything, and return the reason for a failure or ""."""
+        config, first = self.config, self._loaded == -math.inf
+        url = config["jwks_url"]
+        try:
+            if issuer := config["oidc_discovery_url"].rstrip("/"):
+                url = issuer + _WELL_KNOWN
+                document = await self._service.document(url)
+                if str(document.get("issuer")).rstrip("/") != issuer:
+                    raise RemoteError("it names another issuer than oidc_discovery_url")
+                self._discovery = document
+                url = self._endpoint("jwks_uri")
+            if url:
+                keys = await asyncio.to_thread(signatures.from_key_set, await self._service.document(url))
+                if not keys:
+                    raise RemoteError("it has no usable signing key")
+            else:
+                keys = await asyncio.to_thread(list, map(signatures.from_pem, config["jwt_validation_pubkeys"]))
+        except RemoteError as error:
+            self._tried = time.monotonic()
+            return f"{url} cannot be used: {error}"
+        except ValueError:
+            return "jwt_validation_pubkeys must have public keys or certificates in PEM"
+        self._keys, self._loaded = keys, time.monotonic()
+        self._tried = -math.inf if first else self._loaded  # The first new key is fetched without a pause.
+        return ""
+
+    def _endpoint(self, name: str) -> str:
+        url = self._discovery.get(name)
+        secure = self.config["oidc_discovery_url"].lower().startswith("https:")
+        if not is_url(url) or (secure and not str(url).lower().startswith("https:")):
+            raise RemoteError(f"the discovery document has no usable {name}")
+        return str(url)
+
+    async def verified(self, token: str, algorithms: Collection[str]) -> dict[str, Any]:
+        """Return the claims of a token that the provider has signed. Raises InvalidToken."""
+        signatures.unverified(token)  # Do not contact the provider for something that is no token.
+        await self.load()
+        try:
+            return await asyncio.to_thread(signatures.verified, token, self._keys, algorithms)
+        except UnknownKey:
+            await self.load(again=True)
+        return await asyncio.to_thread(signatures.verified, token, self._keys, algorithms)
+
+    async def authorization_url(self, query: dict[str, str]) -> str:
+        """Return the address at which a user signs in."""
+        await self.load()
+        url = self._endpoint("authorization_endpoint")
+        return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}"
+
+    async def exchange(self, code: str, redirect_uri: str, verifier: str) -> tuple[str, str]:
+        """Return the ID token and the access token for an authorization code."""
+        await self.load()
+        client, secret = self.config["oidc_client_id"], self.config["oidc_client_secret"]
+        form = {
+            "grant_type": "authorization_code",
+            "code": code,
+            "redirect_uri": redirect_uri,
+            "code_verifier": verifier,
+        }
+        basic = base64.b64encode(f"{quote_plus(client)}:{quote_plus(secret)}".encode()).decode()
+        # A provider accepts the secret in a header or in the body, depending on how the client was registered.
+        ways: list[tuple[dict[str, str], dict[str, str]]] = [({}, {"client_id": client})]
+        if secret:
+            ways = [({"Authorization": f"Basic {basic}"}, {}), ({}, {"client_id": client, "client_secret": secret})]
+        for headers, credentials in ways:
+            headers["Content-Type"] = "application/x-www-form-urlencoded"
+            body = urlencode(form | credentials).encode()
+            status, answer = await self._service.call(self._endpoint("token_endpoint"), body, headers)
+            if status == 200 or answer.get("error") == "invalid_grant":
+                break
+        if status != 200 or not isinstance(answer.get("id_token"), str):
+            reason = str(answer.get("error") or f"status {status}, and no ID token")[:100]
+            raise RemoteError(f"the provider did not exchange the code ({reason})")
+        return answer["id_token"], str(answer.get("access_token") or "")
+
+    async def user_info(self, access_token: str, subject: object) -> dict[str, Any]:
+        """Return the claims of the userinfo endpoint, or {} if it fails or is about another subject."""
+        try:
+            headers = {"Authorization": f"Bearer {access_token}"}
+            usable = access_token and access_token.isascii() and access_token.isprintable()
+            found = await self._service.document(self._endpoint("userinfo_endpoint"), headers) if usable else {}
+        except RemoteError:
+            return {}
+        return found if found.get("sub") == subject else {}

@@ -1,0 +1,181 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Kubernetes auth method, in which a pod logs in with its service account token (docs/single-sign-on.md).
+
+Every login asks the Kubernetes API, so a deleted account is refused at once. Files of a pod are never read.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from holdfast.auth import signatures
+from holdfast.auth.records import Record
+from holdfast.auth.role_method import SETTINGS, RoleMethod, shared_routes
+from holdfast.auth.schema import Field, Schema
+from holdfast.auth.signatures import ALGORITHMS, InvalidToken
+from holdfast.auth.types import AuthRequest, LoginResponse
+from holdfast.framework.routes import UPDATE, MountRoute, Routes
+from holdfast.logical import fields, globs
+from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
+from holdfast.logical.response import ApiError, Response
+from holdfast.remote.client import RemoteError, TlsMaterial, TlsMaterialError
+from holdfast.remote.service import Service, is_url
+
+_REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews"
+_ACCOUNT = "system:serviceaccount:"
+_NAMES, _NAMESPACES = "bound_service_account_names", "bound_service_account_namespaces"
+CONFIG = Schema(
+    Field(Parameter("kubernetes_host", help="The URL of the Kubernetes API."), key="host"),
+    Field(Parameter("kubernetes_ca_cert", help="The CAs for that URL.", longest=MAX_PEM_CHARS), key="ca_cert"),
+    Field(Parameter("token_reviewer_jwt", help="A token that may review tokens; else the client's."), secret=True),
+    Field(Parameter("pem_keys", "[]string", "Keys, one of which must have signed a token.", longest=MAX_PEM_CHARS)),
+    Field(Parameter("issuer", help="The iss claim that tokens must have, unless disable_iss_validation is set.")),
+    Field(Parameter("disable_iss_validation", "bool", "True by default."), default=True),
+    Field(Parameter("disable_local_ca_jwt", "bool", "Stored. The files of a pod are never used.")),
+)
+ROLE = Schema(
+    Field(Parameter(_NAMES, "[]string", "The service accounts that may log in, as patterns with *.")),
+    Field(Parameter(_NAMESPACES, "[]string", "Their namespaces, as patterns with *.")),
+    Field(Parameter("audience", help="The audience that a token must be valid for.")),
+    Field(
+        Parameter("alias_name_source", help="serviceaccount_uid, or serviceaccount_name for NAMESPACE/NAME."),
+        choices=("serviceaccount_uid", "serviceaccount_name"),
+    ),
+    Field(
+        Parameter("bound_service_account_namespace_selector", help="Not supported."),
+        unsupported=f"list the namespaces in {_NAMESPACES}",
+    ),
+)
+
+
+def _refused(text: str) -> ApiError:
+    return ApiError(403, text, cause="invalid credentials")
+
+
+def _base_url(config: Record) -> str:
+    host = config["host"].rstrip("/")
+    return str(host if "://" in host else f"https://{host}")
+
+
+def _local_checks(token: str, config: Record) -> dict[str, Any]:
+    """Return a token's claims, after the checks that need no request. Raises InvalidToken and ValueError."""
+    claims = signatures.unverified(token)[1]
+    if config["pem_keys"]:
+        signatures.verified(token, map(signatures.from_pem, config["pem_keys"]), ALGORITHMS)
+    if not config["disable_iss_validation"] and claims.get("iss") != (config["issuer"] or "kubernetes/serviceaccount"):
+        raise InvalidToken("invalid issuer (iss) claim")
+    return claims
+
+
+class Kubernetes(RoleMethod):
+    """The Kubernetes auth method."""
+
+    kind = "kubernetes"
+    config_schema, role_schema = CONFIG, ROLE
+    _known: tuple[str, Service] | None = None  # The client, with the CAs that it trusts.
+
+    async def check_config(self, config: Record, data: Mapping[str, Any]) -> list[str]:
+        """Check the settings without contacting Kubernetes. Raises ApiError 400."""
+        if not is_url(_base_url(config)):
+            raise ApiError(400, "no host provided; set kubernetes_host to a URL such as https://k8s.example:6443")
+        config["token_reviewer_jwt"] = config["token_reviewer_jwt"].strip()
+        try:
+            if config["token_reviewer_jwt"]:
+                signatures.unverified(config["token_reviewer_jwt"])
+            await asyncio.to_thread(list, map(signatures.from_pem, config["pem_keys"] or ()))
+            await asyncio.to_thread(TlsMaterial(ca=config["ca_cert"], prefix="kubernetes_").context)
+        except InvalidToken as error:
+            raise ApiError(400, f"token_reviewer_jwt cannot be used: {error}") from None
+        except TlsMaterialError as error:  # OpenBao stores such settings too.
+            return [f"no login can succeed: {error}"]
+        except ValueError:
+            raise ApiError(400, "pem_keys must have public keys or certificates in PEM") from None
+        return []
+
+    def check_role(self, role: Record) -> list[str]:
+        """Check a role, and warn if it accepts any audience. Raises ApiError 400."""
+        for name in (_NAMES, _NAMESPACES):
+            if not role[name]:
+                raise ApiError(400, f'"{name}" can not be empty')
+            if "*" in role[name] and len(role[name]) > 1:
+                raise ApiError(400, 'can not mix "*" with values')
+        anyone = "the role has no audience, so any service to which a pod shows its token can log in with it"
+        return [] if role["audience"] else [anyone]
+
+    def shown_config(self, config: Record) -> dict[str, Any]:
+        """Return the settings, and whether there is a reviewer's token."""
+        shown = super().shown_config(config)
+        reviewer = bool(config.get("token_reviewer_jwt"))
+        return shown | {"pem_keys": shown["pem_keys"] or [], "token_reviewer_jwt_set": reviewer}
+
+    async def _review(self, config: Record, token: str, audiences: list[Any]) -> dict[str, Any]:
+        """Return what Kubernetes says about a token. Raises ApiError."""
+        if self._known is None or self._known[0] != config["ca_cert"]:
+            self._known = config["ca_cert"], Service(config["ca_cert"])
+        spec = {"token": token, **({"audiences": audiences} if audiences else {})}
+        body = json.dumps({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": spec}).encode()
+        reviewer = config["token_reviewer_jwt"].strip() or token
+        headers = {"Authorization": f"Bearer {reviewer}", "Content-Type": "application/json"}
+        try:
+            status, answer = await self._known[1].call(_base_url(config) + _REVIEWS, body, headers)
+        except RemoteError as error:
+            raise ApiError(503, f"Kubernetes cannot review the token: {error}", cause="provider failed") from None
+        if status in (401, 403):
+            who = "token_reviewer_jwt" if config["token_reviewer_jwt"] else "the token itself"
+            raise _refused(f"permission denied: {who} must be valid and have the cluster role system:auth-delegator")
+        if status not in (200, 201) or not isinstance(answer.get("status"), dict):
+            raise ApiError(503, f"Kubernetes responded to the review with status {status}", cause="provider failed")
+        return dict(answer["status"])
+
+    async def _login(self, request: AuthRequest) -> Response:
+        name, token = fields.string(request.data, "role").lower(), fields.string(request.data, "jwt").strip()
+        if not (name and token):
+            raise ApiError(400, f"missing {'jwt' if name else 'role'}", cause="missing credentials")
+        role = await self.role(name)
+        if role is None:
+            raise ApiError(400, f'invalid role name "{name}"', cause="invalid credentials")
+        self.check_address(role, request.address)
+        config = await self.config()
+        try:
+            claims = await asyncio.to_thread(_local_checks, token, config)
+        except (InvalidToken, ValueError) as error:
+            raise _refused(f"permission denied: {error}") from None
+        audience = role["audience"] or claims.get("aud") or []
+        review = await self._review(config, token, audience if isinstance(audience, list) else [audience])
+        user = review.get("user") or {}
+        username, uid = str(user.get("username")), str(user.get("uid") or "")
+        if review.get("authenticated") is not True or not username.startswith(_ACCOUNT) or not uid:
+            raise _refused("permission denied")
+        if role["audience"] and role["audience"] not in (review.get("audiences") or ()):
+            raise _refused("invalid audience (aud) claim")
+        if await self.role(name) != role:  # Kubernetes may have taken seconds.
+            raise ApiError(400, "the role has changed during the login; log in again", cause="role changed")
+        namespace, _, account = username.removeprefix(_ACCOUNT).partition(":")
+        for label, value, key in (("namespace", namespace, _NAMESPACES), ("service account name", account, _NAMES)):
+            if not any(globs.matches(value, pattern.split("*")) for pattern in role[key] or ()):
+                raise _refused(f"{label} not authorized")
+        metadata = {
+            "role": name,
+            "service_account_name": account,
+            "service_account_namespace": namespace,
+            "service_account_secret_name": str(claims.get("kubernetes.io/serviceaccount/secret.name") or ""),
+            "service_account_uid": uid,
+        }
+        alias = f"{namespace}/{account}" if role["alias_name_source"] == "serviceaccount_name" else uid
+        return LoginResponse(
+            who=SETTINGS.authentication(role, request.address, f"{namespace}-{account}", metadata, alias)
+        )
+
+    routes = Routes(
+        *shared_routes(CONFIG, ROLE),
+        MountRoute(
+            "login",
+            {UPDATE: _login},
+            "Log in with a service account token.",
+            parameters=(Parameter("role", help="The role."), Parameter("jwt", help="The token.")),
+            login=True,
+        ),
+    )

@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What an entity and its groups mean for a request: more policies, and the values of identity templates."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+from holdfast.identity.records import Entity, Group
+
+
+@dataclass
+class Profile:
+    """An entity at one moment, with all groups that it belongs to directly or through other groups.
+
+    `derived` is a cache for whatever higher layers compute from it. It is discarded together with the profile.
+    """
+
+    entity: Entity
+    groups: Sequence[Group]
+    derived: dict[Any, Any] = field(default_factory=dict, repr=False)
+
+    @cached_property
+    def policies(self) -> list[str]:
+        """Return the sorted policies of the entity and its groups."""
+        return sorted({name for holder in (self.entity, *self.groups) for name in holder.policies})
+
+    @cached_property
+    def values(self) -> dict[str, str]:
+        """Return the value of each identity template, such as "identity.entity.name". Empty values are left out."""
+        return {f"identity.{name}": value for name, value in self._values() if value}
+
+    def _values(self) -> Iterator[tuple[str, str]]:
+        entity = self.entity
+        yield from _fields("entity", entity.id, entity.name, metadata=entity.metadata)
+        for alias in reversed(entity.aliases):  # Data from Vault can have two in one auth method. The first counts.
+            maps = {"metadata": alias.metadata, "custom_metadata": alias.custom_metadata}
+            yield from _fields(f"entity.aliases.{alias.mount_accessor}", alias.id, alias.name, **maps)
+        for group in self.groups:
+            for place in (f"groups.ids.{group.id}", f"groups.names.{group.name}"):
+                yield from _fields(place, group.id, group.name, metadata=group.metadata)
+
+
+def _fields(place: str, identifier: str, name: str, **maps: dict[str, str]) -> Iterator[tuple[str, str]]:
+    yield f"{place}.id", identifier
+    yield f"{place}.name", name
+    yield from ((f"{place}.{label}.{key}", value) for label, found in maps.items() for key, value in found.items())

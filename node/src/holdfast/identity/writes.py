@@ -1,0 +1,158 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rules for creating and changing entities, groups and aliases from the fields of a request."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, TypeVar
+
+from msgspec.structs import replace
+
+from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.identity import records
+from holdfast.identity.records import EXTERNAL, INTERNAL, Alias, Entity, Group, Principal
+from holdfast.identity.store import Change, IdentityStore
+from holdfast.logical import fields
+from holdfast.logical.response import ApiError
+
+P = TypeVar("P", bound=Principal)
+Data = Mapping[str, Any]
+_MAX_PAIRS, _MAX_KEY_CHARS, _MAX_VALUE_CHARS = 64, 128, 512
+
+
+def _metadata(data: Data, name: str, current: dict[str, str]) -> dict[str, str]:
+    found = (fields.pairs(data, name) or {}) if name in data else current
+    too_long = any(not 0 < len(key) <= _MAX_KEY_CHARS or len(value) > _MAX_VALUE_CHARS for key, value in found.items())
+    if name in data and (too_long or len(found) > _MAX_PAIRS):
+        raise ApiError(
+            400,
+            f"invalid {name}: it may have {_MAX_PAIRS} pairs, with keys of 1 to {_MAX_KEY_CHARS} characters and values "
+            f"of up to {_MAX_VALUE_CHARS}",
+        )
+    return found
+
+
+async def _changed(store: IdentityStore, current: P, name: str, data: Data) -> P:
+    """Return a copy of an entity or group with the name, metadata and policies of a request."""
+    holder = await store.named(type(current), name or current.name)
+    if holder is not None and holder.id != current.id:
+        raise ApiError(400, f"{current.kind()} name is already in use")
+    policies = (fields.strings(data, "policies") or ()) if "policies" in data else current.policies
+    return replace(
+        current,
+        name=name or current.name,
+        metadata=_metadata(data, "metadata", current.metadata),
+        policies=records.policy_names(policies),
+        last_update_time=records.now(),
+    )
+
+
+async def entity(store: IdentityStore, change: Change, old: Entity | None, name: str, data: Data) -> Entity:
+    """Create or change an entity, and return it. Raises ApiError 400."""
+    new = await _changed(store, old or Entity(), name, data)
+    new.disabled = fields.boolean(data, "disabled", new.disabled)
+    change.replace(old, new)
+    return new
+
+
+async def group(store: IdentityStore, change: Change, old: Group | None, name: str, data: Data) -> Group:
+    """Create or change a group and its members, and return it. Raises ApiError 400."""
+    new = await _changed(store, old or Group(), name, data)
+    new.type, new.modify_index = fields.string(data, "type") or new.type, new.modify_index + 1
+    if new.type not in (INTERNAL, EXTERNAL):
+        raise ApiError(400, f'invalid group type "{new.type}"; it must be internal or external')
+    if old is not None and old.type != new.type:
+        raise ApiError(400, "group type cannot be changed")
+    for kind in (Entity, Group):
+        wanted = fields.strings(data, f"member_{kind.kind()}_ids")
+        if wanted and new.type == EXTERNAL:
+            what = "entities" if kind is Entity else "groups"
+            raise ApiError(400, f"member {what} can't be set manually for external groups")
+        if wanted is not None and new.type == INTERNAL:
+            await _set_members(store, change, new, kind, set(filter(None, wanted)))
+    change.replace(old, new)
+    return new
+
+
+async def _set_members(
+    store: IdentityStore, change: Change, to: Group, kind: type[Principal], wanted: set[str]
+) -> None:
+    lineage = {to.id, *(ancestor.id for ancestor in await store.all_groups(to.id))}
+    with TimeSlicer() as rest:
+        for member_id in wanted.symmetric_difference(await store.members(to.id, kind)):
+            await rest()
+            if member_id in wanted and await store.get(kind, member_id) is None:
+                raise ApiError(400, f'invalid {"entity" if kind is Entity else "member group"} ID "{member_id}"')
+            if member_id in wanted and member_id in lineage:
+                raise ApiError(400, f'cyclic relationship detected for member group ID "{member_id}"')
+            change.set_member(to.id, kind.kind(), member_id, member=member_id in wanted)
+
+
+async def alias(
+    store: IdentityStore, change: Change, kind: type[Principal], alias_id: str, data: Data
+) -> tuple[Alias, Principal] | None:
+    """Create or change an alias. Return it with its owner, or None if an entity's alias is already as requested.
+
+    Without an owner, a new entity or external group is created. Raises ApiError 400.
+    """
+    name, accessor = fields.string(data, "name"), fields.string(data, "mount_accessor")
+    owner_id = fields.string(data, "canonical_id") or fields.string(data, "entity_id")
+    before = await store.with_alias(kind, alias_id) if alias_id else None
+    if alias_id and before is None:
+        raise ApiError(400, f"invalid {'group ' if kind is Group else ''}alias ID")
+    if not alias_id and not (name and accessor):
+        raise ApiError(400, "'id' or 'mount_accessor' and 'name' must be provided")
+    if not alias_id and kind is Entity:  # Writing an entity's alias again updates it.
+        before = await store.known_as(kind, accessor, name)
+    old = next((one for one in before.aliases if _is(one, alias_id, accessor, name)), None) if before else None
+    new = replace(old) if old else Alias(name=name, mount_accessor=accessor)
+    new.name, new.mount_accessor = name or new.name, accessor or new.mount_accessor
+    new.custom_metadata = _metadata(data, "custom_metadata", new.custom_metadata)
+    holder = await store.known_as(kind, new.mount_accessor, new.name)
+    if holder is not None and (before is None or holder.id != before.id):
+        what = "group alias" if kind is Group else "alias"
+        raise ApiError(400, f"combination of mount and {what} name is already in use")
+    owner = await store.get(kind, owner_id) if owner_id else before
+    if owner_id and owner is None:
+        raise ApiError(400, "invalid canonical ID")
+    if kind is Entity and new == old and owner == before:
+        return None
+    new.last_update_time = records.now()
+    target = owner or (Entity() if kind is Entity else Group(type=EXTERNAL))
+    others = [one for one in target.aliases if one.id != new.id]
+    if isinstance(target, Group):
+        if target.type != EXTERNAL:
+            raise ApiError(400, "alias can't be set on an internal group")
+        others = []  # The new alias replaces the group's old one.
+    elif any(one.mount_accessor == new.mount_accessor for one in others):
+        raise ApiError(400, "Alias already exists for requested entity and mount accessor")
+    if before is not None and before.id != target.id:
+        await remove_alias(store, change, before, new.id)
+    await _set_aliases(store, change, owner, target, [*others, new])
+    return new, target
+
+
+def _is(candidate: Alias, alias_id: str, accessor: str, name: str) -> bool:
+    if alias_id:
+        return candidate.id == alias_id
+    return (candidate.mount_accessor, candidate.name.lower()) == (accessor, name.lower())
+
+
+async def remove_alias(store: IdentityStore, change: Change, owner: Principal, alias_id: str) -> None:
+    """Take an alias from its entity or group."""
+    await _set_aliases(store, change, owner, owner, [one for one in owner.aliases if one.id != alias_id])
+
+
+async def _set_aliases(
+    store: IdentityStore, change: Change, stored: Principal | None, owner: Principal, aliases: list[Alias]
+) -> None:
+    """Store `owner` with these aliases.
+
+    A group loses its entities if it no longer stands for the same name in the same auth method. No later login might
+    remove them.
+    """
+    old, new = ([(one.mount_accessor, one.name.lower()) for one in some] for some in (owner.aliases, aliases))
+    if isinstance(owner, Group) and old != new:
+        for entity_id in await store.members(owner.id, Entity):
+            change.set_member(owner.id, Entity.kind(), entity_id, member=False)
+    change.replace(stored, replace(owner, aliases=aliases))
