@@ -16,6 +16,7 @@ all:
     # Fixed API and cluster ports: 8200 and 8201, 8210 and 8211, and so on, from another number on if the environment says so.
     node_port: "{{ lookup('ansible.builtin.env', 'HOLDFAST_BASE_PORT') | default(8200, true) | int + 10 * node_number }}"
     holdfast_node_api_addr: "https://127.0.0.1:{{ node_port }}"
+    holdfast_node_settings: {ui: true}
     holdfast_node_archive: "{{ lookup('ansible.builtin.env', 'HOLDFAST_NODE_ARCHIVE') | default('auto', true) }}"
     holdfast_node_archive_cache: "{{ inventory_dir }}/../.state/cache"
   children:

@@ -53,7 +53,7 @@ COMMON = {
     "holdfast_seal": "Unseal the servers automatically, for example with `{static: {}}`.",
     "holdfast_audit": "Write an audit log.",
     "holdfast_node_api_addr": "Set a server's API address, if it is not `https://ANSIBLE_HOST:8200`.",
-    "holdfast_node_settings": "Add settings to the server's configuration, such as `{ui: true}` for OpenBao and Vault.",
+    "holdfast_node_settings": "Add settings to the server's configuration, such as `{ui: true}` for the web UI.",
     "holdfast_node_log_level": "Set the servers' log level.",
     "holdfast_token_file": "Use another token than the stored root token.",
     "holdfast_service": "Manage servers that you installed yourself, by naming their systemd unit.",

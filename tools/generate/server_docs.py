@@ -66,6 +66,7 @@ TOP = Block(
         "default_lease_ttl": "The lifetime of a token that does not request one. Reloadable",
         "max_lease_ttl": "The maximum lifetime of a token. Reloadable",
         "default_max_request_duration": ("90s", "The default for each listener's `max_request_duration`"),
+        "ui": "Serves the [web UI](ui.md) at `/ui/`",
         "pid_file": "The file to write the process ID to",
         "disable_mlock": (
             "",

@@ -36,6 +36,7 @@ from holdfast.http.context import Context
 from holdfast.http.message import Headers
 from holdfast.http.server import HttpServer, listener_metrics
 from holdfast.http.tls import TlsError, server_context
+from holdfast.http.ui import WebUi
 from holdfast.logical.ttl import TtlLimits
 from holdfast.snapshot.restore import Restorer
 from holdfast.storage.member import BackendContext
@@ -88,6 +89,7 @@ class Node:
             self.core.metrics.sources += [partial(listener_metrics, self.servers), pipeline.traffic.figures]
             bodies = Budget(max(BODIES_LIMIT, *(2 * listener.max_request_size for listener in self.config.listeners)))
             anonymous_bodies, places = Budget(ANONYMOUS_TOTAL_LIMIT), ConnectionSlots()
+            ui = WebUi() if self.config.ui else None
             for listener in self.config.listeners:
                 app = Application(
                     Context(
@@ -102,6 +104,7 @@ class Node:
                         without=listener.without,
                         extra_headers=self._extra_headers(),
                         proxies=listener.proxies,
+                        ui=ui,
                         logger=logging.getLogger("holdfast.http"),
                     )
                 )

@@ -184,8 +184,11 @@ class Server:
 class LocalCluster:
     """A cluster of local servers, with its unseal keys and root token."""
 
-    def __init__(self, folder: Path, tls: tuple[Path, Path] | None = None) -> None:
+    def __init__(
+        self, folder: Path, tls: tuple[Path, Path] | None = None, settings: dict[str, Any] | None = None
+    ) -> None:
         self.folder = folder
+        self.settings = settings or {}  # added to the top level of each server's configuration
         self.tls = tls
         self.servers: dict[str, Server] = {}
         self.keys: list[str] = []
@@ -194,6 +197,7 @@ class LocalCluster:
 
     def add(self, node_id: str, data: Path | None = None) -> Server:
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
+        server.config.write_text(json.dumps(json.loads(server.config.read_text()) | self.settings))
         server.token = self.token
         server.start()
         return server

@@ -63,6 +63,7 @@ async def open_dev_server(core: HoldfastCore, api_addr: str, root_token: str, ca
         "WARNING! dev mode is enabled: everything is in memory and gone when this process ends. "
         "Never run it in production.\n\n"
         f"    $ export BAO_ADDR='{api_addr}'\n{trust}\n"
+        f"Web UI: {api_addr}/ui/\n"
         f"Unseal Key: {keys['keys_base64'][0]}\n"
         f"Root Token: {keys['root_token']}\n"
     )

@@ -121,7 +121,7 @@ def _dev_config(address: str, folder: str) -> Config:
         cert_file, key_file = certificate(Path(folder), host)
         listener = replace(listener, tls_cert_file=cert_file, tls_key_file=key_file)
     api_addr = f"{listener.scheme}://{join_host_port(host, port)}"
-    return Config(InmemConfig(), (listener,), api_addr=api_addr, cluster_name="dev")
+    return Config(InmemConfig(), (listener,), api_addr=api_addr, cluster_name="dev", ui=True)
 
 
 def _run(config: Config, dev: str | None, reread: Callable[[], Config]) -> None:

@@ -30,6 +30,7 @@ TOP: dict[str, Reader] = {
     "max_lease_ttl": v.duration,
     "default_max_request_duration": v.duration,
     "pid_file": v.string,
+    "ui": v.boolean,
     "disable_mlock": v.boolean,
     "disable_clustering": v.boolean,
     "enable_response_header_hostname": v.boolean,
@@ -63,7 +64,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         if old in raw and new not in raw:
             raw[new] = raw.pop(old)
             raw.places[new] = raw.where(old)
-    for key in (audit.BY_API, audit.PREFIXING):  # Earlier versions start with any value here.
+    for key in (audit.BY_API, audit.PREFIXING, "ui"):  # Earlier versions start with any value here.
         if key in raw and not leniently(raw, key, v.boolean, warnings):
             del raw[key]
     top = scalars(raw, TOP, environment.overrides(environ, environment.TOP_LEVEL))

@@ -35,6 +35,7 @@ class Config:
     default_lease_ttl: float = 2_764_800.0
     max_lease_ttl: float = 2_764_800.0
     pid_file: str = ""
+    ui: bool = False
     disable_mlock: bool | None = None  # None: lock keys in memory if possible. False: refuse to start if that fails.
     enable_response_header_hostname: bool = False
     enable_response_header_raft_node_id: bool = False

@@ -48,7 +48,6 @@ TOP: Mapping[str, UnsupportedSetting] = {
     "hsm": _refused("write a seal block"),
     "kms": _refused("write a seal block"),
     "entropy": _refused("the entropy is always the operating system's"),
-    "ui": _WARNED,
     "service_registration": _WARNED,
     "cluster_cipher_suites": _warned("the cluster port speaks TLS 1.3 only"),
     "raw_storage_endpoint": _WARNED,

@@ -20,7 +20,7 @@ from holdfast.http.context import Context
 from holdfast.http.envelope import encode, encode_in_slices, errors
 from holdfast.http.failures import reply_for, unexpected_error_log
 from holdfast.http.headers import CommonHeaders
-from holdfast.http.message import Receive, Redirect, Reply, Scope, Send, Stream
+from holdfast.http.message import EarlyReply, Receive, Reply, Scope, Send, Stream
 from holdfast.http.proxies import Proxies
 from holdfast.http.request import decode, prepare, request_id
 from holdfast.http.time_limit import TimeLimit
@@ -78,7 +78,7 @@ class Application:
 
     async def refuse(self, request: Request, error: Exception) -> Reply:
         """Return the error response for a request that cannot be served, and audit it. Never raise."""
-        if not isinstance(error, Redirect | Disconnected):
+        if not isinstance(error, EarlyReply | Disconnected):
             error = await self._pipeline.refused(request, error)
         return reply_for(error, request, self._unexpected)
 
@@ -124,6 +124,9 @@ class Application:
         proxies = self.context.proxies
         if proxies is not None and not request.forwarded:
             proxies.check(request)
+        ui = self.context.ui
+        if ui is not None and request.path[:4] != PREFIX and (page := ui.reply(request.method, request.path)):
+            raise EarlyReply(page)
         prepare(request)
         route = await self._pipeline.head(request)
         if route.disabled_by in self.context.without and not request.forwarded:

@@ -12,6 +12,7 @@ from holdfast.http.budget import ANONYMOUS_TOTAL_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.message import Headers
 from holdfast.http.proxies import Proxies
+from holdfast.http.ui import WebUi
 from holdfast.storage.types import HighAvailability
 
 
@@ -33,4 +34,5 @@ class Context:
     without: frozenset[str] = frozenset()  # Settings that disable a path, or its token check, on this listener.
     extra_headers: Headers = ()
     proxies: Proxies | None = None  # proxies that may send X-Forwarded-For
+    ui: WebUi | None = None
     logger: logging.Logger = field(default_factory=lambda: logging.getLogger("holdfast.http"))

@@ -8,7 +8,7 @@ import traceback
 
 from holdfast.core.request import Request
 from holdfast.http.envelope import api_error, errors
-from holdfast.http.message import Redirect, Reply
+from holdfast.http.message import EarlyReply, Reply
 from holdfast.logical.response import ApiError, StandbyError
 from holdfast.telemetry.rate_limit import RateLimitedLog
 
@@ -30,7 +30,7 @@ def reply_for(error: Exception, request: Request, lines: RateLimitedLog) -> Repl
     """
     if isinstance(error, ApiError):
         return api_error(error, request.request_id)
-    if isinstance(error, Redirect):
+    if isinstance(error, EarlyReply):
         return error.reply
     if isinstance(error, StandbyError):
         return errors(500, NO_ACTIVE_NODE)

@@ -47,8 +47,8 @@ class Stream:
     pieces: AsyncIterator[bytes] = field(repr=False)
 
 
-class Redirect(Exception):
-    """The client must send its request to another URL. `reply` is the redirect response."""
+class EarlyReply(Exception):
+    """The request is not for an API route. `reply` is its response: a redirect, or a file of the web UI."""
 
     def __init__(self, reply: Reply) -> None:
         super().__init__(str(reply.status))

@@ -14,7 +14,7 @@ from holdfast.http.body import decode_form, decode_object
 from holdfast.http.budget import LARGE_BODY_BYTES
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.fields import typed
-from holdfast.http.message import Redirect, Reply
+from holdfast.http.message import EarlyReply, Reply
 from holdfast.http.protections import check_headers
 from holdfast.logical.response import ApiError, Operation
 
@@ -55,7 +55,7 @@ def request_id() -> str:
 def prepare(request: Request) -> None:
     """Parse the request's head, and remove "/v1/" from `request.path`.
 
-    Raise Redirect if the path is not in its clean form, and ApiError if the request is invalid.
+    Raise EarlyReply with a redirect if the path is not in its clean form, and ApiError if the request is invalid.
     """
     path = request.path
     if not request.forwarded:
@@ -95,7 +95,7 @@ def _check_path(path: str, encoded: str, request: Request) -> None:
         if clean != encoded:
             query = request.query.decode("latin-1")
             target = clean + (f"?{query}" if query else "")
-            raise Redirect(Reply(307, headers=((b"location", target.encode("ascii")),)))
+            raise EarlyReply(Reply(307, headers=((b"location", target.encode("ascii")),)))
         if any(segment in (".", "..") for segment in path.split("/")):
             raise ApiError(400, "relative paths not supported")
 

@@ -180,15 +180,24 @@ def test_environment(tmp_path: Path) -> None:
 def test_unknown_keys_are_named(tmp_path: Path) -> None:
     config = load(
         tmp_path,
-        minimal('path = "/data"\n  colour = "red"', "tls_disable = true\n  frobnicate = 1", "nonsense = 2\nui = true"),
+        minimal('path = "/data"\n  colour = "red"', "tls_disable = true\n  frobnicate = 1", "nonsense = 2\nlog_file = 1"),
     )
     warnings = [warning.rsplit("/", 1)[-1] for warning in config.warnings]
     assert warnings == [
         "server.hcl:9: unknown or unsupported key nonsense",
-        "server.hcl:10: ui has no effect in holdfast",
+        "server.hcl:10: log_file has no effect in holdfast: the log goes to standard error",
         'server.hcl:3: unknown or unsupported key colour in storage "raft"',
         'server.hcl:7: unknown or unsupported key frobnicate in listener "tcp"',
     ]
+
+
+@pytest.mark.parametrize(
+    ("text", "ui", "warnings"),
+    [("", False, 0), ("ui = true", True, 0), ('ui = "true"', True, 0), ('ui = "maybe"', False, 1), ("ui {}", False, 1)],
+)
+def test_no_value_of_ui_prevents_the_start(tmp_path: Path, text: str, ui: bool, warnings: int) -> None:
+    config = load(tmp_path, minimal('path = "/data"', "tls_disable = true", text))
+    assert (config.ui, len(config.warnings)) == (ui, warnings)
 
 
 def test_pem_files_and_heredocs(tmp_path: Path) -> None:

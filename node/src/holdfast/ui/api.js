@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+// Requests to the server's public API.
+
+import { parse } from "./json.js";
+import * as session from "./session.js";
+
+/** @typedef {{body?: unknown, token?: string, query?: Record<string, string>, wrapFor?: string, timeout?: number}} Options */
+
+/** A failed request. `status` is 0 if there was no response. */
+export class ApiError extends Error {
+  /**
+   * @param {number} status
+   * @param {string} message
+   * @param {any} [body]
+   */
+  constructor(status, message, body) {
+    super(message);
+    this.status = status;
+    this.body = body;
+  }
+}
+
+/**
+ * Return the URL of an API path. Refuse segments that the browser would resolve, because the result would name another path.
+ * @param {string} path
+ */
+function url(path) {
+  const segments = path.split("/");
+  if (segments.some((segment, at) => segment === "." || segment === ".." || (!segment && at < segments.length - 1))) {
+    throw new Error('A path cannot contain "//", or a name that is "." or "..".');
+  }
+  return `/v1/${segments.map(encodeURIComponent).join("/")}`;
+}
+
+/**
+ * Return the server's reason for an error response, on one line.
+ * @param {number} status
+ * @param {any} body
+ */
+function reason(status, body) {
+  const text = (body?.errors ?? []).join(" ").replace(/\d+ errors? occurred:|\t\* /g, "").replace(/\s+/g, " ").trim();
+  if (text.includes("active cluster node not found")) {
+    return "The cluster has no leader. Try again, or ask an operator to run the playbook status.";
+  }
+  return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with status ${status}.`;
+}
+
+/**
+ * Send a request with the session's token, unless `options` names another or "". Return the body, or null if there is none.
+ * @param {string} method
+ * @param {string} path
+ * @param {Options} [options]
+ * @returns {Promise<any>}
+ */
+export async function request(method, path, { body, token = session.current()?.token, query, wrapFor, timeout = 100 } = {}) {
+  if (token && !/^[!-~]+$/.test(token)) {
+    throw new Error("This is not a token: it contains a space or an unusual character.");
+  }
+  const target = url(path) + (query ? `?${new URLSearchParams(query)}` : "");
+  const headers = {
+    "X-Vault-Request": "true",
+    ...(token && { "X-Vault-Token": token }),
+    ...(wrapFor && { "X-Vault-Wrap-TTL": wrapFor }),
+    ...(body !== undefined && { "Content-Type": "application/json" }),
+  };
+  let response, text;
+  try {
+    const signal = AbortSignal.timeout(timeout * 1000);
+    response = await fetch(target, { method, headers, body: JSON.stringify(body), redirect: "error", signal });
+    text = await response.text();
+  } catch {
+    throw new ApiError(0, "The server did not respond. Check your connection, and try again.");
+  }
+  let parsed = null;
+  try {
+    parsed = text ? parse(text) : null;
+  } catch {
+    throw new ApiError(0, `The response (status ${response.status}) is not from holdfast. Check the proxy in front of the server.`);
+  }
+  if (!response.ok) {
+    throw new ApiError(response.status, reason(response.status, parsed), parsed);
+  }
+  return parsed;
+}
+
+/**
+ * Return the `data` of a path.
+ * @param {string} path
+ * @param {Options} [options]
+ */
+export async function read(path, options) {
+  return (await request("GET", path, options))?.data;
+}
+
+/**
+ * Return the names below a path, and the details that the server lists with them.
+ * @param {string} path
+ * @returns {Promise<{keys: string[], key_info?: Record<string, any>}>}
+ */
+export async function list(path) {
+  return (await orNull(read(path, { query: { list: "true" } }), 404)) ?? { keys: [] };
+}
+
+/**
+ * Return true if `error` is a response with one of these statuses.
+ * @param {unknown} error
+ * @param {...number} statuses
+ * @returns {error is ApiError}
+ */
+export function hasStatus(error, ...statuses) {
+  return error instanceof ApiError && statuses.includes(error.status);
+}
+
+/**
+ * Return the result of a request, or null if it fails with one of these statuses.
+ * @template T
+ * @param {Promise<T>} pending
+ * @param {...number} statuses
+ * @returns {Promise<T | null>}
+ */
+export async function orNull(pending, ...statuses) {
+  try {
+    return await pending;
+  } catch (error) {
+    if (hasStatus(error, ...statuses)) return null;
+    throw error;
+  }
+}
+
+/**
+ * Return true if the server accepts a token. Unlike a lookup of the token, this needs no policy.
+ * @param {string} [token]
+ */
+export async function accepts(token) {
+  return (await orNull(read("sys/internal/ui/mounts", { token, timeout: 10 }), 403)) !== null;
+}
+
+/**
+ * Return a function that tells if the token has a capability on one of `paths`. If the token may not ask, it always says yes.
+ * @param {string[]} paths
+ * @returns {Promise<(path: string, capability: string) => boolean>}
+ */
+export async function permissions(paths) {
+  const found = await orNull(request("POST", "sys/capabilities-self", { body: { paths } }), 403);
+  return (path, capability) => !found || ["root", capability].some((name) => found.data[path]?.includes(name));
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+// The three ways to sign in, and signing out.
+
+import * as api from "./api.js";
+import * as session from "./session.js";
+
+const PENDING = "holdfast.login";
+const CALLBACK = /^\/ui\/vault\/auth\/.+\/oidc\/callback$/;
+
+/**
+ * Begin a session. A token from a login is revoked at sign-out, and one that the user has entered is not.
+ * @param {string} token
+ * @param {boolean} fromLogin
+ */
+async function begin(token, fromLogin) {
+  const own = await api.orNull(api.read("auth/token/lookup-self", { token }), 403);
+  if (!own && !(await api.accepts(token))) throw new Error("The server does not accept this token. It may have expired.");
+  session.begin({ token, fromLogin, name: own?.meta?.username ?? own?.display_name ?? "token" });
+}
+
+/** @param {string} token */
+export function withToken(token) {
+  if (!token) throw new Error("Enter a token.");
+  return begin(token, false);
+}
+
+/**
+ * Send a request to an auth method, without a token.
+ * @param {string} mount
+ * @param {string} path
+ * @param {unknown} body
+ */
+function post(mount, path, body) {
+  return api.request("POST", `auth/${mount}/${path}`, { body, token: "" }).catch((error) => {
+    if (api.hasStatus(error, 403, 404)) error.message += `. Check the mount path (${mount}), or try again later if you are locked out.`;
+    throw error;
+  });
+}
+
+/**
+ * @param {string} mount
+ * @param {string} username
+ * @param {string} password
+ */
+export async function withPassword(mount, username, password) {
+  await begin((await post(mount, `login/${username}`, { password })).auth.client_token, true);
+}
+
+/**
+ * Send the browser to the OpenID provider, which returns it to the callback address.
+ * @param {string} mount
+ * @param {string} role
+ */
+export async function withProvider(mount, role) {
+  const nonce = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  const callback = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
+  const address = (await post(mount, "oidc/auth_url", { role, redirect_uri: callback, client_nonce: nonce })).data.auth_url;
+  if (!address) throw new Error(`The role does not allow a sign-in from here. Add ${callback} to its allowed_redirect_uris.`);
+  const target = new URL(address);
+  if (!["https:", "http:"].includes(target.protocol)) throw new Error("The provider's address is not a web address.");
+  sessionStorage.setItem(PENDING, JSON.stringify({ mount, nonce, state: target.searchParams.get("state"), page: location.hash }));
+  location.assign(target);
+}
+
+/** Finish the sign-in if the provider has just returned the browser. Only a sign-in that this tab began is accepted. */
+export async function finishAtCallback() {
+  if (!CALLBACK.test(location.pathname)) return;
+  const query = new URLSearchParams(location.search);
+  const pending = JSON.parse(sessionStorage.getItem(PENDING) ?? "null");
+  sessionStorage.removeItem(PENDING);
+  history.replaceState(null, "", `/ui/${pending?.page ?? ""}`);
+  if (!pending || pending.state !== query.get("state")) throw new Error("This sign-in did not begin in this tab. Sign in again.");
+  if (query.has("error")) throw new Error(`The provider has refused the sign-in: ${query.get("error_description") ?? query.get("error")}`);
+  const parameters = { state: pending.state, code: query.get("code") ?? "", client_nonce: pending.nonce };
+  const response = await api.request("GET", `auth/${pending.mount}/oidc/callback`, { query: parameters, token: "" });
+  await begin(response.auth.client_token, true);
+}
+
+/** End the session. Return false if its token should have been revoked and is still valid. */
+export async function signOut() {
+  const { token, fromLogin } = session.current() ?? {};
+  session.end();
+  if (!fromLogin) return true;
+  try {
+    await api.request("POST", "auth/token/revoke-self", { token, timeout: 10 });
+    return true;
+  } catch (error) {
+    return api.hasStatus(error, 403) && !(await api.accepts(token).catch(() => true));
+  }
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+// Sharing a secret once through response wrapping, and opening a shared secret.
+
+import * as api from "../api.js";
+import { fill, h } from "../dom.js";
+import { dateTime } from "../format.js";
+import { href } from "../navigation.js";
+import { VERBATIM, copyable, dialog, field, form, heading, hiddenValues, notice, submit } from "../widgets.js";
+
+const LIFETIMES = { "10m": "10 minutes", "1h": "1 hour", "24h": "1 day", "168h": "7 days" };
+
+/**
+ * Open the dialog that wraps a secret. The wrapping token is not part of the link, so it stays out of the browser's history.
+ * @param {import("../kv.js").Place} place
+ * @param {number} [version]
+ */
+export function shareDialog(place, version) {
+  dialog(`Share ${place.path}`, (close) => {
+    const lifetime = h("select", {}, Object.entries(LIFETIMES).map(([value, text]) => h("option", { value, selected: value === "1h" }, text)));
+    const wrap = async () => {
+      const token = await place.wrap(version, lifetime.value);
+      fill(body,
+        h("p", {}, "Send the recipient this address and this one-time token."),
+        copyable("address", `${location.origin}/ui/${href("unwrap")}`),
+        copyable("one-time token", token),
+        h("p", { class: "hint" }, `It works once, within ${lifetime.selectedOptions[0].text}. In a shell, holdfast unwrap opens it too.`),
+        h("div", { class: "buttons" }, h("button", { type: "button", click: close }, "Done")));
+      body.querySelector("button")?.focus();
+    };
+    const body = h("div", { class: "stack" }, form(wrap,
+      h("p", {}, "Create a token that opens a copy of this secret once. The recipient needs no account."),
+      field("Expires after", lifetime),
+      h("div", { class: "buttons" }, h("button", { type: "button", click: close }, "Cancel"), submit("Create token"))));
+    return body;
+  });
+}
+
+/**
+ * Return the keys of a wrapped response. Anything but a KV version 2 secret is shown whole, because it can be read only once.
+ * @param {any} response
+ */
+function keysOf({ data, auth }) {
+  const versioned = data?.data && data.metadata?.version && Object.keys(data).length === 2;
+  return versioned ? data.data : { ...data, ...(auth && { auth }) };
+}
+
+/** Return the page that opens a shared secret. It needs no session. */
+export function unwrapPage() {
+  const input = h("input", { type: "password", required: true, "data-focus": true, ...VERBATIM });
+  const open = async () => {
+    const token = input.value.trim();
+    const origin = await api.orNull(api.request("POST", "sys/wrapping/lookup", { body: { token }, token: "" }), 400, 403);
+    if (!origin) throw new Error("This token has expired, is mistyped, or was opened already. If not by you, tell the sender.");
+    const response = await api.request("POST", "sys/wrapping/unwrap", { token });
+    page.className = "stack";
+    fill(page,
+      heading("Shared secret"),
+      h("p", { class: "hint" }, `From ${origin.data.creation_path}, shared ${dateTime(origin.data.creation_time)}.`),
+      notice("warning", "Copy what you need now. This secret cannot be opened again."),
+      hiddenValues(keysOf(response ?? {})));
+    page.querySelector("button")?.focus();
+  };
+  const page = h("div", { class: "narrow" }, h("section", { class: "card panel" },
+    h("h1", {}, "Open a shared secret"),
+    h("p", { class: "hint" }, "Enter the token that you were sent. It works only once."),
+    form(open, field("One-time token", input), submit("Open"))));
+  return page;
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// The token of this browser tab. It is in sessionStorage, so it is gone when the tab closes.
+
+/** @typedef {{token: string, name: string, fromLogin: boolean}} Session */
+
+const KEY = "holdfast.session";
+
+/** @returns {Session | null} */
+export function current() {
+  return JSON.parse(sessionStorage.getItem(KEY) ?? "null");
+}
+
+/** @param {Session} session */
+export function begin(session) {
+  sessionStorage.setItem(KEY, JSON.stringify(session));
+}
+
+export function end() {
+  sessionStorage.removeItem(KEY);
+}

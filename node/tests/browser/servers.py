@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Servers for the browser tests, and the steps that most of those tests begin with."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from playwright.sync_api import Page, expect
+
+from tests.browser.chromium import press
+from tests.integration.harness import LocalCluster, Server
+
+
+@contextlib.contextmanager
+def cluster_with_ui(folder: Path, size: int) -> Iterator[LocalCluster]:
+    """Run a cluster with KV version 2 at secret/, version 1 at plain/, and userpass."""
+    cluster = LocalCluster(folder, settings={"ui": True})
+    try:
+        cluster.build(size).mount()
+        write(cluster.leader(), "sys/mounts/plain", type="kv")
+        write(cluster.leader(), "sys/auth/userpass", type="userpass", config={"listing_visibility": "unauth"})
+        yield cluster
+    finally:
+        cluster.close()
+
+
+def write(server: Server, path: str, /, **body: Any) -> Any:
+    response = server.post(path, body)
+    assert response.status in (200, 204), response.body
+    return response.json
+
+
+def token_with(server: Server, name: str, rules: dict[str, list[str]], **options: Any) -> str:
+    """Return a token whose policy has these capabilities by path."""
+    text = "".join(f'path "{path}" {{\n  capabilities = {names}\n}}\n' for path, names in rules.items())
+    write(server, f"sys/policies/acl/{name}", policy=text.replace("'", '"'))
+    return str(write(server, "auth/token/create", policies=[name], **options)["auth"]["client_token"])
+
+
+def sign_in(page: Page, server: Server, address: str = "", token: str = "") -> None:
+    """Open the page at #/`address`, and sign in with a token, by default the root token."""
+    page.goto(f"{server.address}/ui/#/{address}")
+    page.get_by_role("radio", name="Token").check()
+    page.get_by_role("textbox", name="Token").fill(token or server.token)
+    press(page, "Sign in")
+    expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+
+
+def visit(page: Page, address: str, title: str) -> None:
+    """Go to #/`address`, and wait for the page with this heading."""
+    page.goto(f"{page.url.partition('#')[0]}#/{address}")
+    page.reload()
+    expect(page.get_by_role("heading", level=1)).to_have_text(title)

@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cluster page and the unseal page, with servers that fail."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from tests.browser.chromium import press, screenshot
+from tests.browser.servers import cluster_with_ui, sign_in, token_with
+from tests.integration.harness import LocalCluster, Server
+
+pytestmark = pytest.mark.slow
+
+
+def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: Page, tmp_path: Path) -> None:
+    with cluster_with_ui(tmp_path, 3) as cluster:
+        leader = cluster.leader()
+        standby, victim = (server for server in cluster.servers.values() if server is not leader)
+        page.set_viewport_size({"width": 1000, "height": 600})
+        sign_in(page, standby, "cluster")
+        main, row = page.get_by_role("main"), page.get_by_role("row").filter(has_text=victim.node_id)
+        expect(main).to_contain_text(f"Leader{leader.node_id}Failure tolerance1 serverLast snapshotNever")
+        expect(main).to_contain_text("holdfast.raft.snapshot")
+
+        assert leader.get("sys/storage/raft/snapshot").status == 200
+        victim.kill()
+        for _ in range(5):
+            leader.post("plain/a", {"k": "v"})
+        expect(row).to_contain_text("Not healthy")
+        expect(main).to_contain_text("Failure tolerance0 servers")
+        expect(main).not_to_contain_text("holdfast.raft.snapshot")
+        expect(page.get_by_role("alert")).to_contain_text("holdfast.raft.status")
+        assert int(row.get_by_role("cell").nth(4).inner_text()) >= 5
+        screenshot(page, "killed-member")
+
+        victim.start()
+        expect(row).to_contain_text("Sealed")
+        expect(page.get_by_role("alert")).to_contain_text("holdfast.raft.unseal")
+        unseal_in_another_tab(page, cluster, victim)
+        expect(main).to_contain_text("all members are healthy")
+
+        victim.kill()
+        cluster.leader().kill()
+        if not standby.ended():
+            expect(main).to_contain_text("The cluster has no leader")
+            standby.kill()
+        expect(page.get_by_role("alert")).to_contain_text("The server did not respond")
+        expect(main).not_to_contain_text("Failure tolerance")
+
+
+def unseal_in_another_tab(first: Page, cluster: LocalCluster, server: Server) -> None:
+    page = first.context.new_page()
+    page.goto(f"{server.address}/ui")
+    page.get_by_label("Unseal key", exact=True).fill("not a key")
+    press(page, "Unseal")
+    expect(page.get_by_role("alert")).to_contain_text("key")
+    assert server.post("sys/unseal", {"key": cluster.keys[0]}).status == 200  # Another key holder.
+    expect(page.get_by_text("Unseal keys entered: 1 of 2")).to_be_visible()
+    screenshot(page, "unseal")
+    page.get_by_label("Unseal key", exact=True).fill(f" {cluster.keys[1]} ")
+    press(page, "Unseal")
+    expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+    page.close()
+
+
+def test_a_server_that_is_not_initialised_names_the_playbook(page: Page, tmp_path: Path) -> None:
+    cluster = LocalCluster(tmp_path, settings={"ui": True})
+    try:
+        page.goto(cluster.add("n1").address)
+        expect(page.get_by_role("main")).to_contain_text("holdfast.raft.build")
+        assert page.get_by_role("textbox").count() == 0
+    finally:
+        cluster.close()
+
+
+def test_a_token_that_may_not_read_the_members_is_not_told_that_they_are_healthy(page: Page, server: Server) -> None:
+    sign_in(page, server, "cluster", token_with(server, "metrics", {"sys/metrics": ["read"]}))
+    main = page.get_by_role("main")
+    expect(main).to_contain_text("read on sys/storage/raft/autopilot/state, sys/storage/raft/upgrade.")
+    expect(main).to_contain_text("Free disk")
+    expect(main).not_to_contain_text("healthy")
+
+
+def members(tolerance: int = 1, **second: Any) -> dict[str, Any]:
+    usual = {"healthy": True, "sealed": False, "node_status": "alive", "version": "0.3.0"}
+    servers = {"n1": {"id": "n1", **usual}, "n2": {"id": "n2", **usual, **second}}
+    return {"autopilot": {"failure_tolerance": tolerance, "leader": "n1", "servers": servers}}
+
+
+FINDINGS: list[tuple[dict[str, Any], list[str]]] = [
+    ({}, []),
+    ({"hasLeader": False, "autopilot": None}, ["problem: status"]),
+    (members(0, healthy=False), ["problem: status"]),
+    (members(0, healthy=False, sealed=True), ["problem: unseal"]),
+    (members(0, healthy=False, sealed=True, node_status="failed"), ["problem: status"]),
+    (members(0), ["warning: grow"]),
+    (members(version="0.2.0"), ["warning: upgrade"]),
+    (members(version=""), []),
+    ({"upgrade": {"format": 3, "next_format": 4}}, ["warning: upgrade -e holdfast_finish_upgrade=true"]),
+    ({"snapshotAge": 25 * 3600}, []),
+    ({"snapshotAge": 27 * 3600}, ["warning: snapshot"]),
+    ({"disk": {"free": 2**30, "used": 2**29}}, ["warning: status"]),
+    ({"autopilot": None, "upgrade": None, "snapshotAge": None, "disk": None}, []),
+]
+
+
+def test_each_finding_names_its_playbook(page: Page, server: Server) -> None:
+    healthy = {"hasLeader": True, "upgrade": {"format": 4, "next_format": 4}, "snapshotAge": 60, **members()}
+    healthy["disk"] = {"free": 2**30, "used": 2**20}
+    page.goto(server.address)
+    for change, expected in FINDINGS:
+        found = page.evaluate("async (state) => (await import('/ui/health.js')).findings(state)", healthy | change)
+        assert [f"{one['tone']}: {one['playbook']}" for one in found] == expected, change

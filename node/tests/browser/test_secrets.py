@@ -1,0 +1,224 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Browsing, editing and sharing secrets."""
+
+from __future__ import annotations
+
+from urllib.parse import quote
+
+import pytest
+from playwright.sync_api import Browser, Page, expect
+
+from tests.browser.chromium import press, tab
+from tests.browser.servers import sign_in, token_with, visit, write
+from tests.integration.harness import Server
+
+pytestmark = pytest.mark.slow
+MARKUP = "<img src=x onerror=alert(1)><script>alert(2)<"
+
+
+def stored(server: Server, path: str) -> object:
+    data = server.get(path).data
+    return data.get("data", data)
+
+
+def value_of(page: Page, key: str) -> object:
+    press(page, f"Copy {key}")
+    expect(page.get_by_role("status")).to_have_text("Copied")
+    return page.evaluate("navigator.clipboard.readText()")
+
+
+def set_value(page: Page, key: str, value: str) -> None:
+    page.get_by_role("group", name=key, exact=True).get_by_label("Value").fill(value)
+
+
+@pytest.mark.parametrize(("mount", "api"), [("secret", "secret/data"), ("plain", "plain"), ("cubbyhole", "cubbyhole")])
+def test_a_secret_is_created_read_and_deleted(page: Page, server: Server, mount: str, api: str) -> None:
+    sign_in(page, server)
+    page.get_by_role("link", name=f"{mount}/").click()
+    press(page, "New secret")
+    page.get_by_label("Name").fill("team/a b?#%41é")
+    page.get_by_label("Key", exact=True).fill("password")
+    page.get_by_label("Value", exact=True).fill("first\nsecond ")
+    press(page, "Save")
+
+    expect(page.get_by_role("heading", level=1)).to_have_text(f"{mount}/team/a b?#%41é")
+    path = f"{api}/team/{quote('a b?#%41é')}"
+    assert stored(server, path) == {"password": "first\nsecond "}
+    assert "first" not in page.content()
+    assert value_of(page, "password") == "first\nsecond "
+    press(page, "Show password")
+    expect(page.get_by_text("first second")).to_be_visible()
+
+    press(page, "team")
+    press(page, "a b?#%41é")
+    press(page, "Delete")
+    page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+    expect(page.get_by_role("status")).to_have_text("Deleted")
+    assert server.get(path).status == 404
+
+
+def test_an_edit_keeps_everything_that_was_not_changed(page: Page, server: Server) -> None:
+    data = (
+        '{"big": 12345678901234567890123, "nested": {"n": [9007199254740993, null, true]}, "digits": "007", '
+        '"crlf": "a\\r\\nb\\r", "two\\nlines": "", "": "no key", "__proto__": "kept", "change": "old"}'
+    )
+    assert server.post("secret/data/types", f'{{"data": {data}}}'.encode()).status == 200
+    before = server.get("secret/data/types").data["data"]
+    sign_in(page, server, "secrets/secret/types")
+    assert value_of(page, "big") == "12345678901234567890123"
+    press(page, "Edit")
+    set_value(page, "change", "new")
+    press(page, "Add a key")
+    added = page.get_by_role("group", name="New key").last
+    added.get_by_label("Key").fill("big")
+    added.get_by_label("Type").select_option("JSON")
+    added.get_by_label("Value").fill("[98765432109876543210")
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("The value of big is not valid JSON")
+    added.get_by_label("Value").fill("[98765432109876543210]")
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("The key big is there twice")
+    added.get_by_label("Key").fill("more")
+    press(page, "Save")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert stored(server, "secret/data/types") == before | {"change": "new", "more": [98765432109876543210]}
+
+
+@pytest.mark.parametrize("mount", ["secret", "plain"])
+def test_another_users_change_is_replaced_only_on_request(page: Page, server: Server, mount: str) -> None:
+    path = "secret/data/race" if mount == "secret" else "plain/race"
+
+    def store(value: str) -> None:
+        write(server, path, **({"data": {"k": value}} if mount == "secret" else {"k": value}))
+
+    store("old")
+    sign_in(page, server, f"edit/{mount}/race")
+    set_value(page, "k", "mine")
+    store("theirs")
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("Somebody has changed this secret")
+    assert stored(server, path) == {"k": "theirs"}
+    press(page, "Replace it with mine")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert stored(server, path) == {"k": "mine"}
+
+    visit(page, f"edit/{mount}/", f"New secret in {mount}/")
+    page.get_by_label("Name").fill("race")
+    page.get_by_label("Key", exact=True).fill("other")
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text(f"{mount}/race exists already")
+    assert stored(server, path) == {"k": "mine"}
+
+
+def test_versions_are_undeleted_and_restored(page: Page, server: Server) -> None:
+    for number in (1, 2, 3):
+        write(server, "secret/data/history", data={"k": f"value {number}"})
+    write(server, "secret/destroy/history", versions=[2])
+    write(server, "secret/delete/history", versions=[3])
+    sign_in(page, server, "secrets/secret/history")
+    expect(page.get_by_text("This version has been deleted")).to_be_visible()
+    press(page, "Undelete")
+    assert value_of(page, "k") == "value 3"
+    press(page, "Version 2")
+    expect(page.get_by_text("This version has been destroyed")).to_be_visible()
+    press(page, "Version 1")
+    press(page, "Restore this version")
+    press(page, "Save")
+    expect(page.get_by_text("Version 4, saved")).to_be_visible()
+    assert stored(server, "secret/data/history") == {"k": "value 1"}
+
+
+@pytest.mark.parametrize("default_policy", [True, False])
+def test_permissions_on_data_are_enough_to_edit(page: Page, server: Server, default_policy: bool) -> None:
+    write(server, "secret/data/mine/app", data={"k": "old"})
+    rules = {"secret/data/mine/*": ["read", "update"]}
+    sign_in(page, server, token=token_with(server, "data-only", rules, no_default_policy=not default_policy))
+    page.get_by_role("link", name="secret/").click()
+    expect(page.get_by_text("You may not list this folder")).to_be_visible()
+    page.get_by_label("Path").fill("secret/theirs")
+    press(page, "Open")
+    expect(page.get_by_text("That needs the capability read on secret/data/theirs")).to_be_visible()
+    page.get_by_label("Path").fill("/secret/mine/app")
+    press(page, "Open")
+    expect(page.get_by_role("link", name="Edit")).to_be_visible()
+    assert page.get_by_role("button", name="Delete").count() == (0 if default_policy else 1)
+    press(page, "Edit")
+    set_value(page, "k", "new")
+    press(page, "Save")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert stored(server, "secret/data/mine/app") == {"k": "new"}
+
+
+def test_unsaved_changes_outlast_a_stray_click_and_an_ended_session(page: Page, server: Server) -> None:
+    write(server, "secret/data/draft", data={"k": "old"})
+    token = token_with(server, "drafts", {"secret/data/draft": ["read", "update"]})
+    sign_in(page, server, "edit/secret/draft", token)
+    set_value(page, "k", "a long text")
+    page.once("dialog", lambda dialog: dialog.dismiss())
+    with page.expect_event("dialog"):
+        press(page, "Cluster")
+    write(server, "auth/token/revoke", token=token)
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("Your session has ended")
+    expect(page.get_by_label("Value", exact=True)).to_have_value("a long text")
+    assert page.url.endswith("#/edit/secret/draft")
+
+
+def test_a_shared_secret_opens_once_without_an_account(browser: Browser, page: Page, server: Server) -> None:
+    write(server, "secret/data/shared", data={"k": "for you"})
+    sign_in(page, server, "secrets/secret/shared")
+    press(page, "Share")
+    press(page, "Create token")
+    expect(page.get_by_role("button", name="Done")).to_be_visible()
+    address, token = page.get_by_role("dialog").locator("code").all_text_contents()
+    with tab(browser) as other:
+        other.goto(address)
+        other.get_by_label("One-time token").fill(token)
+        press(other, "Open")
+        assert value_of(other, "k") == "for you"
+        other.reload()
+        other.get_by_label("One-time token").fill(token)
+        press(other, "Open")
+        expect(other.get_by_role("alert")).to_contain_text("was opened already")
+
+
+def test_markup_in_names_values_and_errors_stays_text(page: Page, server: Server) -> None:
+    write(server, "sys/mounts/described", type="kv", description=MARKUP)
+    write(server, f"secret/data/markup/{quote(MARKUP)}", data={MARKUP: MARKUP})
+    write(server, "sys/policies/acl/markup", policy=f"# {MARKUP}\npath \"a\" {{ capabilities = [\"read\"] }}")
+    group = write(server, "identity/group", name=MARKUP, metadata={"note": MARKUP})["data"]["id"]
+    sign_in(page, server)
+    for address, title in {
+        "secrets/": "Secrets",
+        "secrets/secret/markup": "secret/markup/",
+        f"secrets/{quote(MARKUP)}": "This page cannot be shown",
+        f"edit/secret/markup/{quote(MARKUP)}": f"Edit secret/markup/{MARKUP}",
+        "access/policies/markup": "Access",
+        "access/groups": "Access",
+        f"access/groups/{group}": "Access",
+        f"secrets/secret/markup/{quote(MARKUP)}": f"secret/markup/{MARKUP}",
+    }.items():
+        visit(page, address, title)
+        expect(page.get_by_role("main")).to_contain_text(MARKUP)
+        assert page.locator("main img, main script").count() == 0
+    press(page, f"Show {MARKUP}")
+    expect(page.locator(".value")).to_have_text(MARKUP)
+
+
+def test_a_link_cannot_lead_a_request_to_another_path(page: Page, server: Server) -> None:
+    sign_in(page, server)
+    requested: list[str] = []
+    page.on("request", lambda request: requested.append(request.url))
+    for address in ("secrets/plain/../../../../../sys/key-status", "access/policies/%2E%2E/%2E%2E/key-status"):
+        visit(page, address, "This page cannot be shown")
+        expect(page.get_by_role("alert")).to_contain_text("A path cannot contain")
+    assert not [url for url in requested if "/v1/" in url and "key-status" in url]
+
+
+def test_a_large_folder_is_filtered(page: Page, server: Server) -> None:
+    for number in range(230):
+        write(server, f"plain/many/app-{number}", k="v")
+    sign_in(page, server, "secrets/plain/many/")
+    expect(page.get_by_text("30 more")).to_be_visible()
+    page.get_by_label("Filter by name").fill("APP-99")
+    expect(page.get_by_role("listitem")).to_have_text(["app-99"])

@@ -1,0 +1,165 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Signing in and out, the page about one's own token, and every page by keyboard and on a phone."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.sync_api import Browser, Page, expect
+
+from tests.browser.chromium import press, screenshot, tab
+from tests.browser.servers import sign_in, token_with, visit, write
+from tests.integration.harness import Server
+
+pytestmark = pytest.mark.slow
+# Returns the lowest contrast between any text and its background, as WCAG defines it.
+CONTRAST = """() => {
+  const channels = (colour) => colour.match(/[\\d.]+/g).map(Number);
+  const linear = (c) => (c <= 10 ? c / 3294.6 : ((c / 255 + 0.055) / 1.055) ** 2.4);
+  const light = ([r, g, b]) => 0.2126 * linear(r) + 0.7152 * linear(g) + 0.0722 * linear(b) + 0.05;
+  const behind = (element) => {
+    const colour = channels(getComputedStyle(element).backgroundColor);
+    return colour[3] === 0 ? behind(element.parentElement) : colour;
+  };
+  const texts = [...document.body.querySelectorAll("*")].filter((one) => [...one.childNodes].some((node) => node.data?.trim()));
+  const ratios = texts.map((one) => light(channels(getComputedStyle(one).color)) / light(behind(one)));
+  return Math.min(...ratios.map((ratio) => Math.max(ratio, 1 / ratio)));
+}"""
+
+
+def token_of(page: Page) -> str:
+    return str(page.evaluate("JSON.parse(sessionStorage.getItem('holdfast.session')).token"))
+
+
+def tab_to(page: Page, name: str) -> None:
+    """Press Tab until the control with this name has the focus."""
+    page.locator("main:not([aria-busy])").get_by_text(name).or_(page.get_by_label(name, exact=True)).first.wait_for()
+    for _ in range(40):
+        if page.evaluate("document.activeElement.ariaLabel ?? document.activeElement.firstChild?.textContent") == name:
+            return
+        page.keyboard.press("Tab")
+    raise AssertionError(f"the keyboard does not reach {name}")
+
+
+def test_a_user_signs_in_and_edits_a_secret_by_keyboard(page: Page, server: Server) -> None:
+    token_with(server, "keyboard", {"secret/*": ["read", "list", "update"]})
+    write(server, "auth/userpass/users/kim", password=" spaces count ", token_policies=["keyboard"])
+    write(server, "secret/data/keyboard", data={"k": "old"})
+    page.goto(server.address)
+    expect(page.get_by_label("Username")).to_be_focused()
+    page.keyboard.type("kim")
+    page.keyboard.press("Tab")
+    page.keyboard.type("wrong\n")
+    expect(page.get_by_role("alert")).to_have_text("Invalid username or password")
+    page.keyboard.press("Control+a")
+    page.keyboard.type(" spaces count \n")
+    for link in ("secret/", "keyboard", "Edit"):
+        tab_to(page, link)
+        page.keyboard.press("Enter")
+    tab_to(page, "Value")
+    page.keyboard.press("Control+a")
+    page.keyboard.type("new")
+    tab_to(page, "Save")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert server.get("secret/data/keyboard").data["data"] == {"k": "new"}
+
+    token = token_of(page)
+    assert (page.context.cookies(), page.evaluate("localStorage.length"), token in page.url) == ([], 0, False)
+    press(page, "Sign out")
+    expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+    assert page.evaluate("sessionStorage.length") == 0
+    assert server.get("auth/token/lookup-self", token=token).status == 403
+
+
+def test_an_entered_token_is_checked_and_never_revoked(page: Page, server: Server) -> None:
+    page.goto(f"{server.address}/ui/vault/secrets")  # A bookmark from Vault.
+    page.get_by_role("radio", name="Token").check()
+    for wrong, error in (("s.unknown", "does not accept this token"), ("“s.quoted”", "This is not a token")):
+        page.get_by_role("textbox", name="Token").fill(wrong)
+        press(page, "Sign in")
+        expect(page.get_by_role("alert")).to_contain_text(error)
+    sign_in(page, server, token=f" {server.token} ")
+    press(page, "Sign out")
+    expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+    assert server.get("auth/token/lookup-self").status == 200
+
+
+@pytest.mark.parametrize("link", ["Secrets", "Access", "Cluster", "Me"])
+def test_an_ended_session_leads_to_the_sign_in_page(page: Page, server: Server, link: str) -> None:
+    token = token_with(server, "brief", {"secret/*": ["read"]})
+    sign_in(page, server, "unknown", token)
+    write(server, "auth/token/revoke", token=token)
+    press(page, link)
+    expect(page.get_by_role("alert")).to_have_text("Your session has ended. Sign in again.")
+    expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+
+
+def test_a_callback_that_this_tab_did_not_ask_for_is_not_sent_on(page: Page, server: Server) -> None:
+    requested: list[str] = []
+    page.on("request", lambda request: requested.append(request.url))
+    page.goto(f"{server.address}/ui/vault/auth/oidc/oidc/callback?state=st_other&code=other")
+    expect(page.get_by_role("alert")).to_contain_text("did not begin in this tab")
+    assert page.url == f"{server.address}/ui/"
+    assert not [url for url in requested if "/v1/auth/" in url]
+
+
+def test_users_see_their_own_permissions(page: Page, server: Server) -> None:
+    token_with(server, "staff", {"secret/data/staff/*": ["read", "update"], "identity/group/id/*": ["read"]})
+    write(server, "auth/userpass/users/lee", password="p", token_ttl="1h")
+    auth = write(server, "auth/userpass/login/lee", password="p")["auth"]
+    write(server, "identity/group", name="the staff", policies=["staff"], member_entity_ids=[auth["entity_id"]])
+    write(server, "auth/token/renew", token=auth["client_token"], increment="20m")
+    sign_in(page, server, "me", auth["client_token"])
+    expect(page.locator(".badge")).to_have_text(["default", "staff", "the staff"])
+    page.get_by_label("Path").fill("secret/staff/app")
+    press(page, "Check")
+    rows = ["secret/data/staff/appreadupdate", "secret/metadata/staff/appNo access"]
+    expect(page.locator("tbody tr")).to_have_text(rows)
+    press(page, "Renew")
+    expect(page.get_by_role("status")).to_have_text("Your token is valid for 60 minutes")
+    visit(page, "access", "Access")
+    expect(page.get_by_text("Your policies do not allow you to see this")).to_be_visible()
+
+
+@pytest.mark.parametrize(("width", "scheme"), [(1100, "light"), (340, "dark")])
+def test_every_page_fits_the_screen_and_is_legible(browser: Browser, server: Server, width: int, scheme: str) -> None:
+    data = {"username": "billing", "password": "x" * 200, "connection_string_of_the_read_only_replica": {"port": 5432}}
+    for name in ("database", "database", "payment-gateway", "workers/queue"):
+        write(server, f"secret/data/billing/{name}", data=data)
+    write(server, "auth/userpass/users/ada", password="p", token_policies=["default"], token_ttl="8h")
+    entity = write(server, "auth/userpass/login/ada", password="p")["auth"]["entity_id"]
+    write(server, "identity/group/name/billing", policies=["default"], member_entity_ids=[entity])
+    group = server.get("identity/group/name/billing").data["id"]
+    with tab(browser, viewport={"width": width, "height": 640}, color_scheme=scheme) as page:
+
+        def check(name: str) -> None:
+            screenshot(page, f"{scheme}-{name}")
+            assert page.evaluate("document.documentElement.scrollWidth") <= width, name
+            assert page.evaluate(CONTRAST) >= 4.5, name
+
+        page.goto(f"{server.address}/ui/")
+        expect(page.get_by_label("Username")).to_be_visible()
+        check("sign-in")
+        sign_in(page, server)
+        for name, (address, title) in {
+            "mounts": ("secrets", "Secrets"),
+            "folder": ("secrets/secret/billing/", "secret/billing/"),
+            "editor": ("edit/secret/billing/database", "Edit secret/billing/database"),
+            "unwrap": ("unwrap", "Open a shared secret"),
+            "me": ("me", "Me"),
+            "policy": ("access/policies/default", "Access"),
+            "user": ("access/auth/userpass/ada", "Access"),
+            "group": (f"access/groups/{group}", "Access"),
+            "entity": (f"access/entities/{entity}", "Access"),
+            "cluster": ("cluster", "Cluster"),
+            "secret": ("secrets/secret/billing/database", "secret/billing/database"),
+        }.items():
+            visit(page, address, title)
+            assert page.get_by_text("This does not exist").count() == 0
+            if name == "secret":
+                press(page, "Show password")
+            check(name)
+        press(page, "Share")
+        press(page, "Create token")
+        expect(page.get_by_role("button", name="Done")).to_be_visible()
+        check("share")
