@@ -1,0 +1,306 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests of entities, groups and identity templates, through the API of a core."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from holdfast.audit.registry import DEVICES
+from holdfast.audit.types import AuditSettings, DeviceConfig
+from holdfast.identity.records import PREFIX
+
+READ_ALL = 'path "kv/*" { capabilities = ["read"] }'
+OWN_FOLDER = 'path "kv/{{%s}}/*" { capabilities = ["create", "read", "update"] }'
+
+
+class Site:
+    """A node with a KV mount and AppRole. Each user is a role whose role ID is its name and whose policy is `own`."""
+
+    def __init__(self, node: Any) -> None:
+        self.node, self.accessor = node, ""
+
+    async def build(self) -> Site:
+        await self.post("sys/mounts/kv", type="kv")
+        await self.post("sys/auth/approle", type="approle")
+        self.accessor = (await self.get("sys/auth"))["approle/"]["accessor"]
+        await self.policy("reader", READ_ALL)
+        for folder in ("ann", "bob", "ann/inner"):
+            await self.post(f"kv/{folder}/a", v=folder)
+        return self
+
+    async def post(self, path: str, /, **body: Any) -> Any:
+        answer = await self.node.done("POST", path, body)
+        return answer and (answer["auth"] or answer["data"])
+
+    async def get(self, path: str, method: str = "GET") -> Any:
+        return (await self.node.done(method, path))["data"]
+
+    async def refusal(self, path: str, /, **body: Any) -> str:
+        """Send a write that must be refused without storing anything, and return the error."""
+        before = await self.node.stored()
+        status, answer = await self.node.call("POST", path, body)
+        assert (status, await self.node.stored()) == (400, before), answer
+        return str(answer["errors"][0])
+
+    async def policy(self, name: str, text: str) -> Any:
+        return await self.node.done("PUT", f"sys/policies/acl/{name}", {"policy": text})
+
+    async def role(self, name: str) -> None:
+        settings = {"bind_secret_id": False, "secret_id_bound_cidrs": "127.0.0.1/32", "token_policies": "own"}
+        await self.post(f"auth/approle/role/{name}", role_id=name, **settings)
+
+    async def log_in(self, name: str) -> Any:
+        return await self.node.call("POST", "auth/approle/login", {"role_id": name}, "", address="127.0.0.1")
+
+    async def user(self, name: str, /, **entity: Any) -> tuple[str, str]:
+        """Log in as a new user, change its entity, and return its token and its entity's ID."""
+        await self.role(name)
+        auth = (await self.log_in(name))[1]["auth"]
+        if entity:
+            await self.post(f"identity/entity/id/{auth['entity_id']}", **entity)
+        return auth["client_token"], auth["entity_id"]
+
+    async def reads(self, token: str) -> list[str]:
+        """Return the folders in which a token can read."""
+        found = {one: await self.node.call("GET", f"kv/{one}/a", token=token) for one in ("ann", "bob", "ann/inner")}
+        assert {status for status, _ in found.values()} <= {200, 403}
+        return [folder for folder, (status, _) in found.items() if status == 200]
+
+
+ANN, EVERYTHING = ["ann", "ann/inner"], ["ann", "bob", "ann/inner"]
+
+
+@pytest.fixture
+async def site(leader: Any) -> Site:
+    return await Site(leader).build()
+
+
+@pytest.mark.parametrize(
+    "template",
+    ["entity.name", "entity.metadata.home", "entity.aliases.ACCESSOR.name", "entity.aliases.ACCESSOR.metadata.role_name"],
+)
+async def test_users_with_one_templated_policy_never_see_each_others_secrets(site: Site, template: str) -> None:
+    await site.policy("own", OWN_FOLDER % f"identity.{template}".replace("ACCESSOR", site.accessor))
+    ann, bob = [(await site.user(name, name=name, metadata={"home": name}))[0] for name in ("ann", "bob")]
+    nobody = (await site.post("auth/token/create", policies=["own"]))["client_token"]
+    for _ in range(2):  # The second time, every ACL comes from a cache.
+        assert await asyncio.gather(*map(site.reads, (ann, bob, nobody))) == [ANN, ["bob"], []]
+    assert (await site.node.call("POST", "kv/ann/a", {"v": 1}, bob))[0] == 403
+    for token, capabilities in ((ann, ["create", "read", "update"]), (bob, ["deny"])):
+        assert (await site.post("sys/capabilities", token=token, path="kv/ann/a"))["capabilities"] == capabilities
+
+
+async def test_a_changed_name_or_policy_counts_for_an_existing_token(site: Site) -> None:
+    await site.policy("own", OWN_FOLDER % "identity.entity.name")
+    token, entity = await site.user("ann", name="ann")
+    assert await site.reads(token) == ANN
+    await site.post(f"identity/entity/id/{entity}", name="bob")
+    assert await site.reads(token) == ["bob"]
+    await site.policy("own", OWN_FOLDER % "identity.entity.metadata.missing")
+    assert await site.reads(token) == []
+
+
+async def test_a_group_template_applies_only_to_members(site: Site) -> None:
+    await site.policy("own", OWN_FOLDER % "identity.groups.names.team.metadata.home")
+    (ann, entity), (bob, _) = await site.user("ann"), await site.user("bob")
+    await site.post("identity/group", name="team", metadata={"home": "ann"}, member_entity_ids=[entity])
+    assert (await site.reads(ann), await site.reads(bob)) == (ANN, [])
+
+
+@pytest.mark.parametrize(("closed", "left"), [("ann", ["bob"]), ("bob", ANN), ("ann/inner", ["ann", "bob"])])
+async def test_a_templated_deny_counts_even_if_its_value_has_a_slash(site: Site, closed: str, left: list[str]) -> None:
+    await site.policy("own", READ_ALL + '\npath "kv/{{identity.entity.metadata.closed}}/*" { capabilities = ["deny"] }')
+    (token, _), (other, _) = await site.user("ann", metadata={"closed": closed}), await site.user("bob")
+    assert (await site.reads(token), await site.reads(other)) == (left, EVERYTHING)
+
+
+@pytest.mark.parametrize("path", ["kv/%s", "kv/%s*", "kv/%s/a", "kv/%s/+", "+/%s/*"])
+async def test_a_value_with_a_slash_or_wildcard_or_no_value_grants_nothing(site: Site, path: str) -> None:
+    await site.policy("own", f'path "{path % "{{identity.entity.metadata.home}}"}" {{ capabilities = ["read"] }}')
+    token, entity = await site.user("ann")
+    for value in ("*", "a*", "+", "+/+", "ann/a", "ann/inner", "bob/", "/bob", "ann/../bob", ".", "..", ""):
+        await site.post(f"identity/entity/id/{entity}", metadata={"home": value})
+        assert await site.reads(token) == [], value
+
+
+async def test_only_an_unknown_template_gives_a_warning(site: Site) -> None:
+    assert await site.policy("own", OWN_FOLDER % "identity.entity.id") == ""
+    (warning,) = (await site.policy("own", OWN_FOLDER % "identity.entity.nmae"))["warnings"]
+    assert "identity.entity.nmae is not an identity template" in warning
+
+
+async def test_the_default_policy_shows_a_token_only_its_own_entity(site: Site) -> None:
+    (token, ann), (_, bob) = await site.user("ann", name="Ann"), await site.user("bob", name="bob")
+    for path, status in ((f"id/{ann}", 200), ("name/Ann", 200), (f"id/{bob}", 403), ("name/bob", 403)):
+        assert (await site.node.call("GET", f"identity/entity/{path}", token=token))[0] == status, path
+    assert (await site.node.call("POST", f"identity/entity/id/{ann}", {"policies": "reader"}, token))[0] == 403
+
+
+@pytest.mark.parametrize("kind", ["entity", "group"])
+async def test_root_is_refused_in_any_spelling(site: Site, kind: str) -> None:
+    made = await site.post(f"identity/{kind}", name="old")
+    for path in (kind, f"{kind}/name/new", f"{kind}/name/old", f"{kind}/id/{made['id']}"):
+        for policies in (["root"], ["ROOT"], ["a", " Root\t"], "a,rOOt", "root"):
+            assert await site.refusal(f"identity/{path}", policies=policies) == "policies cannot contain root"
+
+
+async def test_nested_groups_pass_policies_down_and_cannot_form_a_cycle(site: Site) -> None:
+    token, entity = await site.user("ann")
+    inner = (await site.post("identity/group", member_entity_ids=[entity]))["id"]
+    middle = (await site.post("identity/group", member_group_ids=[inner]))["id"]
+    outer = (await site.post("identity/group", member_group_ids=[middle], policies=["reader"]))["id"]
+    for member in (inner, middle, outer):
+        assert "cyclic" in await site.refusal(f"identity/group/id/{inner}", member_group_ids=[member])
+    assert await site.reads(token) == EVERYTHING
+    await site.node.done("DELETE", f"identity/group/id/{middle}")
+    assert await site.reads(token) == []
+    assert not [key for key in await site.node.stored(PREFIX) if middle in key]
+
+
+async def test_two_concurrent_writes_cannot_form_a_cycle(site: Site) -> None:
+    a, b = [(await site.post("identity/group"))["id"] for _ in range(2)]
+    calls = (site.node.call("POST", f"identity/group/id/{x}", {"member_group_ids": [y]}) for x, y in ((a, b), (b, a)))
+    assert sorted(status for status, _ in await asyncio.gather(*calls)) == [204, 400]
+
+
+async def test_concurrent_first_logins_make_one_entity(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    await site.role("ann")
+    commit = site.node.storage.transaction
+
+    async def slow(*args: Any, **more: Any) -> Any:
+        await asyncio.sleep(0.01)  # Every login finds no entity before the first one has stored it.
+        return await commit(*args, **more)
+
+    monkeypatch.setattr(site.node.storage, "transaction", slow)
+    found = {body["auth"]["entity_id"] for _, body in await asyncio.gather(*(site.log_in("ann") for _ in range(8)))}
+    assert list(found) == (await site.get("identity/entity/id", "LIST"))["keys"]
+    assert len(found) == 1
+
+
+async def test_a_login_that_changes_nothing_writes_only_its_token(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    _, entity = await site.user("ann")
+    commit, written = site.node.storage.transaction, []
+
+    async def noted(checks: Any, puts: Any, *args: Any, **more: Any) -> Any:
+        written.append(list(puts))
+        return await commit(checks, puts, *args, **more)
+
+    monkeypatch.setattr(site.node.storage, "transaction", noted)
+    assert (await site.log_in("ann"))[1]["auth"]["entity_id"] == entity
+    (keys,) = written
+    assert all(key.startswith("sys/token/") for key in keys), keys
+
+
+async def test_storage_keys_show_no_names(site: Site) -> None:
+    await site.user("secret-role-id", name="secret-name")
+    keys = await site.node.stored(PREFIX)
+    assert keys
+    assert not [key for key in keys if "secret" in key]
+
+
+async def test_a_disabled_entity_can_neither_log_in_nor_use_its_tokens(site: Site) -> None:
+    await site.policy("own", READ_ALL)
+    token, entity = await site.user("ann")
+    assert await site.reads(token) == EVERYTHING
+    await site.post(f"identity/entity/id/{entity}", disabled=True)
+    assert (await site.reads(token), (await site.log_in("ann"))[0]) == ([], 403)
+    for method, path in (("GET", "auth/token/lookup-self"), ("GET", "sys/internal/ui/mounts/kv")):
+        assert (await site.node.call(method, path, token=token))[0] == 403
+    assert (await site.post("sys/capabilities", token=token, path="kv/ann/a"))["capabilities"] == ["deny"]
+    await site.post(f"identity/entity/id/{entity}", disabled=False)
+    assert (await site.reads(token), (await site.log_in("ann"))[0]) == (EVERYTHING, 200)
+
+
+async def test_the_tokens_of_a_deleted_entity_stay_refused_after_a_new_login(site: Site) -> None:
+    await site.policy("own", READ_ALL)
+    token, entity = await site.user("ann")
+    await site.post("identity/group", member_entity_ids=[entity])
+    assert await site.reads(token) == EVERYTHING
+    await site.node.done("DELETE", f"identity/entity/id/{entity}")
+    assert not [key for key in await site.node.stored(PREFIX) if entity in key or "/entity" in key]
+    again = (await site.log_in("ann"))[1]["auth"]
+    assert again["entity_id"] not in ("", entity)
+    assert (await site.reads(token), await site.reads(again["client_token"])) == ([], EVERYTHING)
+
+
+async def test_a_child_token_inherits_the_entity_and_an_orphan_does_not(site: Site) -> None:
+    await site.policy("own", 'path "auth/token/create*" { capabilities = ["update"] }')
+    token, entity = await site.user("ann", policies=["reader"])
+    child, orphan = [
+        (await site.node.done("POST", f"auth/token/{path}", {}, token))["auth"] for path in ("create", "create-orphan")
+    ]
+    assert (child["entity_id"], child["identity_policies"], orphan["entity_id"]) == (entity, ["reader"], "")
+    assert (await site.reads(child["client_token"]), await site.reads(orphan["client_token"])) == (EVERYTHING, [])
+    await site.post(f"identity/entity/id/{entity}", policies=[])
+    assert await site.reads(child["client_token"]) == []
+
+
+async def test_entity_alias_needs_a_role_that_allows_it(site: Site) -> None:
+    await site.post("auth/token/roles/ci", allowed_entity_aliases=["job-*"], allowed_policies=["own"])
+    assert "token role" in await site.refusal("auth/token/create", entity_alias="job-1")
+    assert "allowed_entity_aliases" in await site.refusal("auth/token/create/ci", entity_alias="admin")
+    one, same, other = [await site.post("auth/token/create/ci", entity_alias=name) for name in ("job-1", "JOB-1", "job-2")]
+    assert one["entity_id"] == same["entity_id"] != other["entity_id"]
+    await site.post(f"identity/entity/id/{one['entity_id']}", policies=["reader"])
+    assert (await site.reads(one["client_token"]), await site.reads(other["client_token"])) == (EVERYTHING, [])
+    await site.post(f"identity/entity/id/{one['entity_id']}", disabled=True)
+    assert (await site.node.call("POST", "auth/token/create/ci", {"entity_alias": "job-1"}))[0] == 403
+
+
+async def test_an_alias_made_in_advance_decides_the_entity(site: Site) -> None:
+    entity = (await site.post("identity/entity", name="ann", policies=["reader"]))["id"]
+    await site.post("identity/entity-alias", name="ann", mount_accessor=site.accessor, canonical_id=entity)
+    token, found = await site.user("ann")
+    assert (found, await site.reads(token)) == (entity, EVERYTHING)
+
+
+async def test_a_login_sets_only_the_external_groups_of_its_own_auth_method(site: Site) -> None:
+    _, entity = await site.user("ann")
+    other = (await site.get("sys/auth"))["token/"]["accessor"]
+    await site.post("identity/entity-alias", name="ann", mount_accessor=other, canonical_id=entity)
+    a, b, c = [
+        (await site.post("identity/group-alias", name=name, mount_accessor=accessor))["canonical_id"]
+        for name, accessor in (("a", site.accessor), ("b", site.accessor), ("a", other))
+    ]
+    for accessor, names, groups in ((other, ["a"], {c}), (site.accessor, ["a", "x"], {a, c}), (site.accessor, ["B"], {b, c})):
+        assert await site.node.core.unsealed().identities.log_in(accessor, "ann", None, names) == entity
+        assert set((await site.get(f"identity/entity/id/{entity}"))["group_ids"]) == groups
+
+
+async def test_nothing_is_stored_until_the_upgrade_is_finished(site: Site) -> None:
+    site.node.cluster.format = 3
+    for path in ("entity", "entity/name/a", "group", "entity-alias", "group-alias"):
+        assert "finish-upgrade" in await site.refusal(f"identity/{path}", name="a", mount_accessor=site.accessor)
+    for kind in ("jwt", "oidc", "kubernetes"):
+        assert "finish-upgrade" in await site.refusal(f"sys/auth/{kind}", type=kind)
+    await site.policy("own", READ_ALL)
+    token, entity = await site.user("ann")
+    assert (entity, await site.node.stored(PREFIX)) == ("", {})
+    site.node.cluster.format = 4
+    assert (await site.log_in("ann"))[1]["auth"]["entity_id"]
+    assert await site.reads(token) == EVERYTHING
+
+
+async def test_audit_entries_name_the_entity_and_its_policies(new_node: Any, tmp_path: Path) -> None:
+    log = tmp_path / "audit.log"
+    device = DeviceConfig("main/", "file", "", {"file_path": str(log)})
+    node = new_node(audit=AuditSettings(kinds=DEVICES, declared=(device,)))
+    await node.init()
+    await node.unseal()
+    try:
+        site = await Site(node).build()
+        token, entity = await site.user("ann", policies=["reader"])
+        await site.log_in("ann")
+        await node.done("GET", "kv/ann/a", token=token)
+    finally:
+        await node.core.shutdown()
+    login, request, response = [json.loads(line) for line in log.read_text().splitlines()[-3:]]
+    for auth in (login["response"]["auth"], request["auth"], response["auth"]):
+        assert (auth["entity_id"], auth["identity_policies"]) == (entity, ["reader"])
+        assert (auth["token_policies"], auth["policies"]) == (["default", "own"], ["default", "own", "reader"])
+    assert request["request"]["client_id"] == entity
