@@ -15,6 +15,7 @@ from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
 from holdfast.framework.backend import BackendType
+from holdfast.identity.paths import IdentityPaths
 from tests.compatibility.answers import Answers
 
 PAGE = Path(__file__).parents[3] / "docs" / "compatibility.md"
@@ -31,7 +32,7 @@ def _table(head: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 def routes() -> str:
     """Return the route table, followed by the routes of each mount type under its usual path."""
     kinds: dict[str, type[BackendType]] = {f"auth/{name}/": kind for name, kind in AUTH.items()}
-    kinds |= {"cubbyhole/": Cubbyhole, "kv-v1/": Kv1, "kv-v2/": Kv2}
+    kinds |= {"cubbyhole/": Cubbyhole, "identity/": IdentityPaths, "kv-v1/": Kv1, "kv-v2/": Kv2}
     rows = [_cells(route) for route in router().routes]
     rows += [
         _cells(

@@ -275,7 +275,11 @@ def test_other_storages(kind: str, tmp_path: Path, request: pytest.FixtureReques
     try:
         first = group.first()
         token = reader(first)
+        for name in ("ann", "bob", "eve"):
+            assert first.post("identity/entity", {"name": name}).status == 200
+        assert first.post("identity/group", {"name": "team"}).status == 200
         found = scrape(first, token)
+        assert found['vault_identity_entity_count{namespace="root"}'] == 3
         assert (found["vault_core_active"], found['vault_token_count{namespace="root"}']) == (1, 2)
         assert ("vault_raft_peers" in found, SAVED in found) == (kind == "ha_storage", False)
         if kind.startswith("ha_"):

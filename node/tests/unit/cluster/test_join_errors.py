@@ -91,7 +91,7 @@ async def test_an_invalid_redirect_is_reported(new_node: NewNode, caplog: Any) -
 
 async def test_a_too_deeply_nested_response_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     client = await RemoteClient.open("http://127.0.0.1:1", TlsMaterial())
-    monkeypatch.setattr(client, "_send", lambda *_: (200, {}, b'{"data":' * 20_000))
+    monkeypatch.setattr(client, "send", lambda *_: (200, {}, b'{"data":' * 20_000))
     with pytest.raises(RemoteError, match="does not come from a Vault-compatible server"):
         await client.post("sys/storage/raft/bootstrap/challenge", {})
 

@@ -292,7 +292,15 @@ async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monk
 
 
 @pytest.mark.parametrize(
-    ("key", "since"), [("audit/1/salt", 3), (FORMAT_MARKER_KEY, 3), ("sys/token/roles/a", 4), ("core/moving/1", 4)]
+    ("key", "since"),
+    [
+        ("audit/1/salt", 3),
+        (FORMAT_MARKER_KEY, 3),
+        ("sys/token/roles/a", 4),
+        ("core/moving/1", 4),
+        ("identity/entity/1", 4),
+        ("core/format-4", 4),
+    ],
 )
 async def test_safeguards_are_not_restored_before_the_upgrade_is_finished(
     setup: Any, key: str, since: int, monkeypatch: Any

@@ -82,7 +82,12 @@ async def site(leader: Any) -> Site:
 
 @pytest.mark.parametrize(
     "template",
-    ["entity.name", "entity.metadata.home", "entity.aliases.ACCESSOR.name", "entity.aliases.ACCESSOR.metadata.role_name"],
+    [
+        "entity.name",
+        "entity.metadata.home",
+        "entity.aliases.ACCESSOR.name",
+        "entity.aliases.ACCESSOR.metadata.role_name",
+    ],
 )
 async def test_users_with_one_templated_policy_never_see_each_others_secrets(site: Site, template: str) -> None:
     await site.policy("own", OWN_FOLDER % f"identity.{template}".replace("ACCESSOR", site.accessor))
@@ -244,7 +249,9 @@ async def test_entity_alias_needs_a_role_that_allows_it(site: Site) -> None:
     await site.post("auth/token/roles/ci", allowed_entity_aliases=["job-*"], allowed_policies=["own"])
     assert "token role" in await site.refusal("auth/token/create", entity_alias="job-1")
     assert "allowed_entity_aliases" in await site.refusal("auth/token/create/ci", entity_alias="admin")
-    one, same, other = [await site.post("auth/token/create/ci", entity_alias=name) for name in ("job-1", "JOB-1", "job-2")]
+    one, same, other = [
+        await site.post("auth/token/create/ci", entity_alias=name) for name in ("job-1", "JOB-1", "job-2")
+    ]
     assert one["entity_id"] == same["entity_id"] != other["entity_id"]
     await site.post(f"identity/entity/id/{one['entity_id']}", policies=["reader"])
     assert (await site.reads(one["client_token"]), await site.reads(other["client_token"])) == (EVERYTHING, [])
@@ -267,7 +274,11 @@ async def test_a_login_sets_only_the_external_groups_of_its_own_auth_method(site
         (await site.post("identity/group-alias", name=name, mount_accessor=accessor))["canonical_id"]
         for name, accessor in (("a", site.accessor), ("b", site.accessor), ("a", other))
     ]
-    for accessor, names, groups in ((other, ["a"], {c}), (site.accessor, ["a", "x"], {a, c}), (site.accessor, ["B"], {b, c})):
+    for accessor, names, groups in (
+        (other, ["a"], {c}),
+        (site.accessor, ["a", "x"], {a, c}),
+        (site.accessor, ["B"], {b, c}),
+    ):
         assert await site.node.core.unsealed().identities.log_in(accessor, "ann", None, names) == entity
         assert set((await site.get(f"identity/entity/id/{entity}"))["group_ids"]) == groups
 

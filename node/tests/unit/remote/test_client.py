@@ -92,7 +92,7 @@ async def test_bad_responses_are_reported_with_status_and_trust(
             code, headers, body = left.pop(0)
             return code, headers, json.dumps(body).encode()
 
-        monkeypatch.setattr(client, "_send", send)
+        monkeypatch.setattr(client, "send", send)
         with pytest.raises(RemoteError) as caught:
             await client.post(PATH, {})
         assert str(caught.value).startswith(reason)

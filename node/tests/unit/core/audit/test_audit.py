@@ -357,6 +357,7 @@ async def test_the_entry_of_a_login_names_the_user(node: Any, log: Path, wrap: f
         "policies": ["app", "default"],
         "token_policies": ["app", "default"],
         "metadata": {"username": "ann"},
+        "entity_id": (await node.done("LIST", "identity/entity/id"))["data"]["keys"][0],
         "token_type": "service",
         "token_ttl": 60,
     }

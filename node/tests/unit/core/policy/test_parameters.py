@@ -197,17 +197,17 @@ async def test_update_never_creates(node: Any, monkeypatch: pytest.MonkeyPatch, 
 
 
 @pytest.mark.parametrize("path", ["sys/policies/acl/own", "sys/policy/own"])
-async def test_a_rule_with_a_template_gets_a_warning(leader: Any, path: str) -> None:
+async def test_a_rule_with_an_unknown_template_gets_a_warning(leader: Any, path: str) -> None:
     text = (
-        'path "kv/{{identity.entity.id}}/*" { capabilities = ["read"] }\npath "kv/*" { capabilities = ["read"] }\n'
-        'path "kv/{{identity.entity.name}}" { capabilities = ["deny"] }'
+        'path "kv/{{identity.id}}/*" { capabilities = ["read"] }\npath "kv/{{identity.entity.id}}" { capabilities = ["read"] }\n'
+        'path "kv/{{entity.name}}" { capabilities = ["deny"] }'
     )
     status, answer = await leader.call("PUT", path, {"policy": text})
-    assert (status, [warning.partition(". Write")[0] for warning in answer["warnings"]]) == (
+    assert (status, [warning.partition("; see")[0] for warning in answer["warnings"]]) == (
         200,
         [
-            'the rule for path "kv/{{identity.entity.id}}/*" grants nothing: this server does not support identity templates',
-            'the rule for path "kv/{{identity.entity.name}}" denies nothing: this server does not support identity templates',
+            'the rule for path "kv/{{identity.id}}/*" never applies, because identity.id is not an identity template',
+            'the rule for path "kv/{{entity.name}}" never applies, because entity.name is not an identity template',
         ],
     )
     assert (await leader.done("GET", "sys/policies/acl/own"))["data"]["policy"] == text
