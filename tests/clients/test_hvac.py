@@ -32,7 +32,7 @@ ANYWHERE = (
     "v1/test_integration.py",
     "v1/test_system_backend.py",
     *(f"api/auth_methods/test_{name}.py" for name in ("approle", "token")),
-    *(f"api/secrets_engines/test_{name}.py" for name in ("kv_v1", "kv_v2")),
+    *(f"api/secrets_engines/test_{name}.py" for name in ("identity", "kv_v1", "kv_v2")),
     *(f"api/system_backend/test_{name}.py" for name in ("audit", "auth", "mount", "policies", "policy", "wrapping")),
 )
 ALONE = tuple(f"api/system_backend/test_{name}.py" for name in ("health", "init", "key", "leader", "seal"))

@@ -22,3 +22,26 @@ there are no leases, and no pki engine:
   - TestSystemBackend.test_read_lease
 there is no mount type generic, the former name of kv:
   - TestMount.test_secret_backend_manipulation
+entities cannot be merged:
+  - TestIdentity.test_merge_entities_0_merge_success
+  - TestIdentity.test_merge_entities_1_merge_failure
+  - TestIdentity.test_merge_entities_conflicting_0_merge_success
+  - TestIdentity.test_merge_entities_conflicting_1_merge_failure
+there are no identity tokens:
+  - TestIdentity.test_configure_tokens_backend_0_empty_issuer
+  - TestIdentity.test_configure_tokens_backend_1_issuer_set
+  - TestIdentity.test_create_named_key_0_name_set
+  - TestIdentity.test_create_or_update_role_0_success
+  - TestIdentity.test_delete_named_key_0_success
+  - TestIdentity.test_delete_role_0_success
+  - TestIdentity.test_generate_signed_id_token_0_success
+  - TestIdentity.test_introspect_signed_id_token_0_success
+  - TestIdentity.test_list_named_keys_0_success
+  - TestIdentity.test_list_roles_0_success
+  - TestIdentity.test_read_active_public_keys_0_success
+  - TestIdentity.test_read_named_key_0_success
+  - TestIdentity.test_read_role_0_success
+  - TestIdentity.test_read_tokens_backend_configuration_0_empty_issuer
+  - TestIdentity.test_read_tokens_backend_configuration_1_issuer_set
+  - TestIdentity.test_read_well_known_configurations_0_issuer_set
+  - TestIdentity.test_rotate_named_key_0_lower_ttl_than_at_create_time
