@@ -497,7 +497,9 @@ def test_a_server_that_missed_a_compaction_catches_up_by_snapshot(make_cluster: 
 def test_a_stopping_leader_does_not_wait_for_servers_that_are_gone(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()
-    others = [server.process for server in cluster.servers.values() if server is not leader]
+    others = [server.process for server in cluster.servers.values() if server is not leader and server.process]
+    assert leader.process is not None
+    assert len(others) == 2
     for process in others:
         process.send_signal(signal.SIGSTOP)  # They still count as successors, but cannot take over.
     leader.process.terminate()
