@@ -44,7 +44,9 @@ PARAMETERS = (
     Parameter("orphan", "bool", "Create the tokens without a parent."),
     Parameter("renewable", "bool", "Whether the tokens can be renewed; true by default."),
     Parameter("path_suffix", help="Appended to the tokens' path, so that they can be revoked by prefix."),
-    Parameter("allowed_entity_aliases", "[]string", "Patterns for the entity_alias of new tokens.", normalize=str.lower),
+    Parameter(
+        "allowed_entity_aliases", "[]string", "Patterns for the entity_alias of new tokens.", normalize=str.lower
+    ),
     Parameter("token_type", help="service or default-service."),
     *(_SHARED["token_" + name] for name in ("no_default_policy", "num_uses", *_LEGACY)),
     *(
