@@ -69,7 +69,15 @@ NAVIGATION = {
         "docs/troubleshooting",
         "docs/remove-cluster",
     ],
-    "Use": ["docs/configure", "docs/auth-methods", "docs/single-sign-on", "docs/audit", "docs/terraform", "AWX <awx/README>", "Molecule <docs/molecule>"],
+    "Use": [
+        "docs/configure",
+        "docs/auth-methods",
+        "docs/single-sign-on",
+        "docs/audit",
+        "docs/terraform",
+        "AWX <awx/README>",
+        "Molecule <docs/molecule>",
+    ],
     "Reference": [
         "docs/variables",
         "Modules and plugins <reference/index>",

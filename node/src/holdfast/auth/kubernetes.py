@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Kubernetes auth method, in which a pod logs in with its service account token (docs/single-sign-on.md).
 
-Every login asks the Kubernetes API, so a deleted account is refused at once. Files of a pod are never read.
+Every login asks the Kubernetes API, so a deleted account is refused in seconds. Files of a pod are never read.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ CONFIG = Schema(
     Field(Parameter("pem_keys", "[]string", "Keys, one of which must have signed a token.", longest=MAX_PEM_CHARS)),
     Field(Parameter("issuer", help="The iss claim that tokens must have, unless disable_iss_validation is set.")),
     Field(Parameter("disable_iss_validation", "bool", "True by default."), default=True),
-    Field(Parameter("disable_local_ca_jwt", "bool", "Stored. The files of a pod are never used.")),
+    Field(Parameter("disable_local_ca_jwt", "bool", "Demands kubernetes_ca_cert. The files of a pod are never used.")),
 )
 ROLE = Schema(
     Field(Parameter(_NAMES, "[]string", "The service accounts that may log in, as patterns with *.")),
@@ -81,6 +81,8 @@ class Kubernetes(RoleMethod):
         """Check the settings without contacting Kubernetes. Raises ApiError 400."""
         if not is_url(_base_url(config)):
             raise ApiError(400, "no host provided; set kubernetes_host to a URL such as https://k8s.example:6443")
+        if config["disable_local_ca_jwt"] and not config["ca_cert"]:  # As in OpenBao.
+            raise ApiError(400, "kubernetes_ca_cert must be given when disable_local_ca_jwt is true")
         config["token_reviewer_jwt"] = config["token_reviewer_jwt"].strip()
         try:
             if config["token_reviewer_jwt"]:

@@ -321,11 +321,15 @@ async def test_groups_come_from_userinfo_about_the_same_subject(node: Any, provi
     assert (await finish(node, provider.sign_in(await begin(node))))[1]["auth"]["policies"] == ["default"]
 
 
-async def test_a_silent_provider_delays_nobody_else(
-    node: Any, provider: FakeProvider, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(service, "DEADLINE_S", 120)
-    monkeypatch.setattr("holdfast.remote.client._READ_TIMEOUT_S", 120)
+@pytest.fixture
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep requests to the provider from timing out on a slow machine."""
+    monkeypatch.setattr(service, "DEADLINE_S", 60)
+    monkeypatch.setattr("holdfast.remote.client._READ_TIMEOUT_S", 60)
+
+
+@pytest.mark.usefixtures("patient")
+async def test_a_silent_provider_delays_nobody_else(node: Any, provider: FakeProvider) -> None:
     token = provider.token()
     queries = [provider.sign_in(await begin(node)) for _ in range(40)]  # More than any shared pool has threads.
     provider.responding.clear()
@@ -342,6 +346,22 @@ async def test_a_silent_provider_delays_nobody_else(
     await node.done("POST", PEOPLE, {"bound_subject": "bob"})
     provider.responding.set()
     assert {status for status, _ in await asyncio.gather(*stuck)} == {400}  # The role has changed meanwhile.
+
+
+@pytest.mark.usefixtures("patient")
+async def test_a_mount_that_is_disabled_during_a_login_leaves_no_token(node: Any, provider: FakeProvider) -> None:
+    before = (await node.done("LIST", "auth/token/accessors"))["data"]
+    provider.responding.clear()
+    login = asyncio.create_task(log_in(node, provider.token()))
+    await provider.waiting.wait()
+    disabling = asyncio.create_task(node.done("DELETE", "sys/auth/jwt"))  # It waits for the login.
+    while "jwt/" in (await node.done("GET", "sys/auth"))["data"]:
+        await asyncio.sleep(0.01)
+    await node.done("POST", "sys/auth/other", {"type": "jwt"})
+    assert not login.done()
+    provider.responding.set()
+    await asyncio.gather(login, disabling)
+    assert (await node.done("LIST", "auth/token/accessors"))["data"] == before
 
 
 async def test_a_login_at_a_silent_provider_ends(

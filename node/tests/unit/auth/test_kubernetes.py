@@ -74,7 +74,8 @@ async def test_without_a_reviewer_the_token_reviews_itself(setup: Setup) -> None
     await setup.configure(token_reviewer_jwt="")
     token = setup.api.token()
     status, answer = await setup.log_in(token)
-    assert status == 403 and "system:auth-delegator" in answer["errors"][0]
+    assert status == 403
+    assert "system:auth-delegator" in answer["errors"][0]
     setup.api.reviewers.add(token)
     assert await setup.status(token) == 200
 
@@ -97,6 +98,7 @@ async def test_keys_and_issuer_are_enforced_if_they_are_set(setup: Setup) -> Non
 async def test_unusable_settings_and_roles_are_refused(setup: Setup) -> None:
     cases: list[tuple[str, dict[str, Any]]] = [
         (CONFIG, {}),
+        (CONFIG, setup.config | {"kubernetes_ca_cert": "", "disable_local_ca_jwt": True}),
         (CONFIG, setup.config | {"pem_keys": ["text"]}),
         (CONFIG, setup.config | {"token_reviewer_jwt": "text"}),
         (ROLE, {"bound_service_account_namespace_selector": '{"matchLabels": {"a": "b"}}'}),
@@ -107,7 +109,8 @@ async def test_unusable_settings_and_roles_are_refused(setup: Setup) -> None:
     for path, body in cases:
         assert (await setup.node.call("POST", path, body))[0] == 400, body
     shown = (await setup.node.done("GET", CONFIG))["data"]
-    assert shown["token_reviewer_jwt_set"] and "token_reviewer_jwt" not in shown
+    assert shown["token_reviewer_jwt_set"]
+    assert "token_reviewer_jwt" not in shown
 
 
 async def test_renewal_reads_the_role_again(setup: Setup) -> None:
