@@ -73,6 +73,8 @@ NAVIGATION = {
         "docs/configure",
         "docs/auth-methods",
         "docs/identity",
+        "docs/single-sign-on",
+        "docs/ui",
         "docs/audit",
         "docs/terraform",
         "AWX <awx/README>",
