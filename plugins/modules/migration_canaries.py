@@ -60,7 +60,6 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import Canaries
 
 
@@ -70,7 +69,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     if module.params["state"] == "present":
         before, after = [], canaries.create(module.check_mode)
     else:
-        before, after = canaries.remove(read_node(leader).product.lower(), module.check_mode), []
+        before, after = canaries.remove(module.check_mode), []
     return {"name": canaries.name, **_module.changes({"canaries": before}, {"canaries": after})}
 
 

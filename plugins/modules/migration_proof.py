@@ -14,8 +14,9 @@ description:
   - Records an inventory of the old cluster through its API, and later compares the new cluster with it. The task fails on any difference,
     and on anything that cannot be read. It reports names and counts, never values.
   - It compares mounts and their settings, policies, every KV secret with its metadata and readable versions, AppRoles and their secret IDs,
-    users, token roles, tokens and their capabilities, and audit devices and their salts. Times may differ by less than a second.
-  - Between Vault and OpenBao it also compares entities, groups, quotas, PKI issuers, transit keys, and the roles of most other mounts.
+    users, token roles, JWT, OIDC and Kubernetes roles, entities, groups, tokens and their capabilities, and audit devices and their salts.
+    Times may differ by less than a second.
+  - Between Vault and OpenBao it also compares quotas, PKI issuers, transit keys, and the roles of most other mounts.
     It never reads a path that issues credentials.
   - If M(holdfast.raft.migration_canaries) ran before the recording, the comparison also logs in with the canaries.
   - Use the same token in both states. It must be allowed to read everything, as a root token is.

@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
+import gzip
 import json
 import pathlib
 import random
@@ -13,10 +15,27 @@ from urllib.parse import quote
 
 import pytest
 from holdfast.auth.registry import AUTH
+from holdfast.convert import foreign_identity
 from holdfast.convert.mounts import KINDS
 from holdfast.engines.registry import ENGINES
+from holdfast.identity.records import Entity
 from single_server import HOLDFAST, SingleServer, transit_seal, until
-from test_migration_proof import LIVE, RUN, VALUE, call, canary_token, differences, fill, product, proof, restore, started
+from test_migration_proof import (
+    JWT_ROLE,
+    LIVE,
+    RUN,
+    VALUE,
+    call,
+    canary_token,
+    differences,
+    enable_jwt,
+    fill,
+    jwt_login,
+    product,
+    proof,
+    restore,
+    started,
+)
 
 live = pytest.mark.live
 ODD = ("a", "B", "größe", "with space", "x.y", "100%", "+", "*", "q?", "日本")
@@ -93,7 +112,7 @@ def test_random_secrets_are_the_same_after_a_move_out_and_in(through: str, tmp_p
             call(old, f"kv/{action}/{choose.choice(paths)}", bodies[action])
         proof(old, "recorded", tmp_path / "inventory")
         path, keys = saved(old)
-        path, report = accept_all(path, through, {**keys, "tokens": [canary_token(old.token, RUN), names["token"]]})
+        path, report = accept_all(path, through, {**keys, "tokens": [canary_token(old.token, RUN), names["token"], names["jwt_token"]]})
         restore(new, old, accept_all(path, "holdfast", keys)[0].read_bytes())
         assert differences(new, tmp_path / "inventory", {**report, "to": "holdfast"}) == {}
 
@@ -135,7 +154,9 @@ def test_nobody_gains_a_permission(tmp_path: pathlib.Path) -> None:
         path, keys = saved(old)
         refused = convert(path, "holdfast", keys)
         assert refused.returncode and "mfa" in refused.stderr
-        restore(new, old, accept_all(path, "holdfast", keys)[0].read_bytes())
+        path, report = accept_all(path, "holdfast", keys)
+        assert [item["name"] for item in report["log_in_again"]] == ["auth/userpass/users/mfa"]
+        restore(new, old, path.read_bytes())
         for server in (old, new):
             readers = set()
             for name in entities:
@@ -145,6 +166,60 @@ def test_nobody_gains_a_permission(tmp_path: pathlib.Path) -> None:
                     readers |= {(name, kind)} if server.request("GET", "kv/closed").ok else set()
                     server.token = root
             assert readers == {("free", "token"), ("free", "login")}, server.program
+
+
+@live
+def test_what_holdfast_cannot_enforce_about_identity_stays_behind(tmp_path: pathlib.Path) -> None:
+    with SingleServer(LIVE, tmp_path / "old", settings={"raw_storage_endpoint": True}) as old, started(HOLDFAST, tmp_path / "new") as new:
+        accessors = {name: enable_jwt(old, name, "oidc" if name == "by-type" else "jwt") for name in ("jwt", "by-type", "by-group", "odd")}
+        outside = call(old, "identity/group", {"name": "outside", "type": "external"})["data"]["id"]
+        call(old, "identity/group-alias", {"name": "x", "mount_accessor": accessors["by-group"], "canonical_id": outside})
+        parent = call(old, "identity/group", {"name": "parent", "member_group_ids": [outside]})["data"]["id"]
+        method = call(old, "identity/mfa/method/totp", {"issuer": "test"})["data"]["method_id"]
+        enforcement = {"mfa_method_ids": [method], "identity_group_ids": [parent], "auth_method_types": ["oidc"]}
+        call(old, "identity/mfa/login-enforcement/one", enforcement)
+        call(old, "identity/oidc/key/own", {})
+        mounts = {**call(old, "sys/auth", method="GET")["data"], **call(old, "sys/mounts", method="GET")["data"]}
+        call(old, "auth/jwt/role/odd", JWT_ROLE)
+        for key in (f"sys/raw/auth/{mounts['jwt/']['uuid']}/role/odd", f"sys/raw/auth/{mounts['odd/']['uuid']}/config"):
+            call(old, key, {"value": json.dumps({**json.loads(call(old, key, method="GET")["data"]["value"]), "bound_future": "x"})})
+        login = jwt_login(old)
+        kept = call(old, "identity/entity", {"name": "kept"})["data"]["id"]
+        call(old, "identity/entity/merge", {"from_entity_ids": [login["entity_id"]], "to_entity_id": kept})
+        proof(old, "recorded", tmp_path / "inventory")
+        path, keys = saved(old)
+        path, report = accept_all(path, "holdfast", keys)
+        left = {item["name"] for item in report["left_behind"]} - {"agent-registry/"}
+        assert left == {"auth/by-type/", "auth/by-group/", "auth/odd/", "mfa", "identity-tokens"}
+        assert [item["name"] for item in report["log_in_again"]] == ["auth/jwt/role/odd"]
+        restore(new, old, path.read_bytes())
+        assert differences(new, tmp_path / "inventory", report) == {}
+        assert call(new, "auth/token/renew", {"token": login["client_token"]})["auth"]["entity_id"] == kept
+
+        # The API stores neither the policy root nor a second name that differs only in case.
+        twin = Entity(name="KEPT", policies=["Root"])
+        bucket = foreign_identity.buckets(foreign_identity.ENTITIES, {twin.id: foreign_identity.encode_entity(twin)}).popitem()[1]
+        value = {"value": base64.b64encode(b"G" + gzip.compress(bucket)).decode(), "encoding": "base64"}
+        call(old, f"sys/raw/logical/{mounts['identity/']['uuid']}/packer/buckets/twin", value)
+        report = json.loads(convert(saved(old)[0], "holdfast", keys, "--dry-run").stdout)
+        assert "entity kept and entity KEPT" in report["refusals"][0]
+        assert "These lose the policy root or response-wrapping: entity KEPT." in report["notes"]
+
+
+@pytest.mark.slow
+def test_template_values_that_could_widen_a_path_need_consent(tmp_path: pathlib.Path) -> None:
+    def asking() -> list[str]:
+        path, keys = saved(server)
+        reports = {to: json.loads(convert(path, to, keys, "--dry-run").stdout) for to in ("openbao", "vault")}
+        return [to for to, report in reports.items() if "template-values" in "".join(report["refusals"])]
+
+    with started(HOLDFAST, tmp_path) as server:
+        call(server, "sys/policies/acl/id", {"policy": 'path "kv/{{identity.entity.id}}/*" { capabilities = ["read"] }'})
+        assert asking() == []
+        call(server, "sys/policies/acl/team", {"policy": 'path "kv/{{identity.entity.metadata.team}}" { capabilities = ["read"] }'})
+        assert asking() == ["vault"]
+        call(server, "identity/entity", {"metadata": {"team": "*"}})
+        assert asking() == ["openbao", "vault"]
 
 
 @live

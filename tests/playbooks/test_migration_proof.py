@@ -7,15 +7,21 @@ The gate from Vault to OpenBao needs both: OpenBao in BAO_BIN, and Vault in VAUL
 from __future__ import annotations
 
 import contextlib
+import datetime
 import json
 import os
 import pathlib
 import subprocess
 import sys
+import time
 import typing as t
 
+import jwt
 import live_server
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 from local_cluster import collections_path
 from single_server import HOLDFAST, SingleServer, until
 
@@ -29,6 +35,10 @@ LIVE = os.environ.get("BAO_BIN", "")
 RUN, VALUE = "move-1", "a-secret-value"
 POLICY = 'path "kv/data/app/*" { capabilities = ["read"] }\npath "old/+/b" { capabilities = ["list", "update"] }'
 Json = t.Dict[str, t.Any]
+SIGNER = ec.generate_private_key(ec.SECP256R1())
+PUBLIC_KEY = SIGNER.public_key().public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo).decode()
+JWT_ROLE = {"role_type": "jwt", "user_claim": "sub", "bound_audiences": ["ci"], "groups_claim": "groups", "token_ttl": "9h"}
+KUBERNETES_ROLE = {"bound_service_account_names": "a", "bound_service_account_namespaces": "b", "audience": "ci"}
 
 
 def product(program: str) -> str:
@@ -43,6 +53,46 @@ def call(server: SingleServer, path: str, body: object = None, method: str = "PO
 
 def started(program: str, home: pathlib.Path) -> SingleServer:
     return SingleServer(program, home, settings={"unsafe_allow_api_audit_creation": True})
+
+
+def certificate() -> str:
+    name, now = x509.Name.from_rfc4514_string("CN=ca"), datetime.datetime.now(datetime.timezone.utc)
+    builder = x509.CertificateBuilder(name, name, SIGNER.public_key(), 1, now, now + datetime.timedelta(days=1))
+    return builder.sign(SIGNER, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
+
+
+def jwt_login(server: SingleServer, mount: str = "jwt") -> Json:
+    claims = {"sub": "job", "aud": "ci", "groups": ["builders"], "iat": int(time.time()), "exp": int(time.time()) + 600}
+    return call(server, f"auth/{mount}/login", {"role": "r", "jwt": jwt.encode(claims, SIGNER, "ES256")})["auth"]
+
+
+def enable_jwt(server: SingleServer, mount: str = "jwt", kind: str = "jwt") -> str:
+    """Enable an auth method with the role r, and return its accessor."""
+    call(server, f"sys/auth/{mount}", {"type": kind})
+    call(server, f"auth/{mount}/config", {"jwt_validation_pubkeys": [PUBLIC_KEY], "jwt_supported_algs": ["ES256"]})
+    call(server, f"auth/{mount}/role/r", JWT_ROLE)
+    return str(call(server, "sys/auth", method="GET")["data"][f"{mount}/"]["accessor"])
+
+
+def fill_identity(server: SingleServer) -> dict[str, str]:
+    """Store an entity that has the policy app through nested groups, and JWT and Kubernetes roles."""
+    accessor = enable_jwt(server)
+    call(server, "sys/auth/kubernetes", {"type": "kubernetes"})
+    call(
+        server, "auth/kubernetes/config", {"kubernetes_host": server.url, "kubernetes_ca_cert": certificate(), "disable_local_ca_jwt": True}
+    )
+    call(server, "auth/kubernetes/role/r", {**KUBERNETES_ROLE, "bound_cidrs": ["127.0.0.0/8"], "ttl": "1h"})
+
+    def create(kind: str, **body: object) -> str:
+        return str(call(server, f"identity/{kind}", body)["data"]["id"])
+
+    entity, idle = create("entity", name="Job", metadata={"team": "ü"}), create("entity", name="idle", disabled=True)
+    create("entity-alias", name="job", mount_accessor=accessor, canonical_id=entity, custom_metadata={"a": "b"})
+    external = create("group", name="builders", type="external")
+    create("group-alias", name="builders", mount_accessor=accessor, canonical_id=external)
+    inner = create("group", name="inner", member_entity_ids=[idle], member_group_ids=[external])
+    outer = create("group", name="outer", member_group_ids=[inner], policies=["app"], metadata={"a": "b"})
+    return {"entity": entity, "idle": idle, "group": outer, "jwt_token": jwt_login(server)["client_token"]}
 
 
 def fill(server: SingleServer) -> dict[str, str]:
@@ -75,8 +125,9 @@ def fill(server: SingleServer) -> dict[str, str]:
     login = call(server, "auth/approle/login", {"role_id": role_id, "secret_id": secret_id["secret_id"]})["auth"]
     call(server, "auth/token/renew-accessor", {"accessor": login["accessor"]})
     token = call(server, "auth/token/create", {"policies": ["app"], "ttl": "9h", "num_uses": 1, "meta": {"a": "b"}})["auth"]
+    names = fill_identity(server)
     assert run_module(migration_canaries.main, server.options(run_id=RUN))["changed"]
-    return {"secret_id": secret_id["secret_id_accessor"], "accessor": token["accessor"], "token": token["client_token"]}
+    return {**names, "secret_id": secret_id["secret_id_accessor"], "accessor": token["accessor"], "token": token["client_token"]}
 
 
 def proof(server: SingleServer, state: str, path: pathlib.Path, **more: object) -> Json:
@@ -115,6 +166,10 @@ def check_each_change(server: SingleServer, path: pathlib.Path, report: Json | N
         (secret_id, "missing", "auth/approle/role/app/secret-id-accessor/destroy", {"secret_id_accessor": names["secret_id"]}),
         ("auth/userpass/users/bob", "token_policies", "auth/userpass/users/bob", {"token_policies": "admin"}),
         ("auth/token/roles/ci", "orphan", "auth/token/roles/ci", {"orphan": False}),
+        ("auth/jwt/role/r", "bound_subject", "auth/jwt/role/r", {**JWT_ROLE, "bound_subject": "y"}),
+        ("auth/kubernetes/role/r", "audience", "auth/kubernetes/role/r", {"audience": "other"}),
+        (f"identity/entity/id/{names['idle']}", "disabled", f"identity/entity/id/{names['idle']}", {"disabled": False}),
+        (f"identity/group/id/{names['group']}", "metadata", f"identity/group/id/{names['group']}", {"metadata": {"a": "c"}}),
         (names["accessor"], "missing", "auth/token/revoke-accessor", {"accessor": names["accessor"]}),
         ("old/", "max_lease_ttl", "sys/mounts/old/tune", {"max_lease_ttl": "8h"}),
         ("user", "cannot log in", f"auth/{canary_name(server)}-userpass/users/canary/password", {"password": "other"}),
@@ -206,7 +261,7 @@ def fill_more(server: SingleServer) -> None:
     """Store what only Vault and OpenBao have."""
     for kind in ("pki", "transit", "ssh", "totp", "database", "ldap", "kubernetes", "rabbitmq"):
         call(server, f"sys/mounts/{kind}", {"type": kind})
-    for kind in ("jwt", "kubernetes", "cert", "ldap", "radius", "kerberos"):
+    for kind in ("cert", "ldap", "radius", "kerberos"):
         call(server, f"sys/auth/{kind}", {"type": kind})
     ca = call(server, "pki/root/generate/internal", {"common_name": "ca", "key_type": "ec"})["data"]["certificate"]
     entity = call(server, "identity/entity", {"name": "alice", "policies": ["app"]})["data"]["id"]
@@ -219,8 +274,6 @@ def fill_more(server: SingleServer) -> None:
         "ssh/roles/otp": {"key_type": "otp", "default_user": "x"},
         "totp/keys/k": {"generate": True, "issuer": "a", "account_name": "b"},
         "database/roles/r": {"db_name": "d", "creation_statements": "x"},
-        "auth/jwt/role/r": {"role_type": "jwt", "user_claim": "sub", "bound_subject": "x"},
-        "auth/kubernetes/role/r": {"bound_service_account_names": "a", "bound_service_account_namespaces": "b"},
         "auth/cert/certs/c": {"certificate": ca},
         "auth/ldap/groups/g": {"policies": "app"},
         "identity/group": {"name": "team", "member_entity_ids": [entity]},
@@ -269,8 +322,8 @@ def test_vault_to_openbao(tmp_path: pathlib.Path) -> None:
         check_each_change(new, path, report, names)
         known = differences(new, path, report)
         call(new, "transit/keys/aes/rotate")
-        call(new, "auth/jwt/role/r", {"role_type": "jwt", "bound_subject": "y"})
-        assert set(differences(new, path, report)) - set(known) == {"transit/keys/aes", "auth/jwt/role/r"}
+        call(new, "auth/ldap/groups/g", {"policies": "other"})
+        assert set(differences(new, path, report)) - set(known) == {"transit/keys/aes", "auth/ldap/groups/g"}
 
 
 @pytest.mark.gate
@@ -316,9 +369,15 @@ def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
             fill_more(old)
         proof(old, "recorded", path)
         before.write_bytes(old.request("GET", "sys/storage/raft/snapshot").content)
-        keys = json.dumps({**json.loads(old.keys.read_text()), "tokens": [canary_token(old.token, RUN), names["token"]]})
+        tokens = [canary_token(old.token, RUN), names["token"], names["jwt_token"]]
+        keys = json.dumps({**json.loads(old.keys.read_text()), "tokens": tokens})
         command = [HOLDFAST, "operator", "raft", "snapshot", "convert", str(before), str(after), "--to", target, "--format", "json"]
         done = subprocess.run(command, input=keys, capture_output=True, text=True, check=False, timeout=120)
         assert not done.returncode, done.stderr
         restore(new, old, after.read_bytes())
         check_each_change(new, path, json.loads(done.stdout), names)
+        call(new, "auth/jwt/role/r", {**JWT_ROLE, "bound_subject": "job"})
+        renewed = call(new, "auth/token/renew", {"token": names["jwt_token"]})["auth"]
+        assert call(new, "auth/token/lookup-accessor", {"accessor": renewed["accessor"]})["data"]["identity_policies"] == ["app"]
+        login = jwt_login(new)
+        assert (login["entity_id"], login["identity_policies"]) == (names["entity"], ["app"])

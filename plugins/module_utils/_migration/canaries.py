@@ -19,7 +19,6 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import ATTEMPTS, PAUSE_S, Json
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import LACKS_KINDS
 
 PREFIX = "holdfast-canary-"
 LOGIN = "canary"  # The name of the role and of the user.
@@ -89,10 +88,10 @@ class Canaries:
         ]
         return done + self._run(steps, check_mode)
 
-    def remove(self, product: str, check_mode: bool) -> list[str]:
+    def remove(self, check_mode: bool) -> list[str]:
         """Remove whatever exists, and return its names."""
         mounts, accessor = self._mounts(), self._accessor()
-        paths = [] if "entity" in LACKS_KINDS[product] else self._entities(mounts)
+        paths = self._entities(mounts)
         paths += [f"sys/{path}" for path in (self._approle, self._userpass) if f"{path}/" in mounts]
         paths += [f"sys/mounts/{self.name}"] if f"{self.name}/" in mounts else []
         paths += [self._policy] if self._find(self._policy) else []

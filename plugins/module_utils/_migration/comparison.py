@@ -132,8 +132,8 @@ class Comparison:
         return field in item.expires and item.expires[field] <= self._now
 
     def _different_fields(self, old: Item, new: Item) -> list[str]:
-        # A changed policy is reported once, and not again for each of its tokens. Lost identity policies change capabilities too.
-        explained = not self._changed_policies.isdisjoint(old.policies) or "identity_policies" in self._lacking.intersection(old.fields)
+        # A changed policy is reported once, and not again for each of its tokens.
+        explained = not self._changed_policies.isdisjoint(old.policies)
         found = []
         for field in sorted({*old.fields, *new.fields} - self._lacking):
             before, after = old.fields.get(field), new.fields.get(field)

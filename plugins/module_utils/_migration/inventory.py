@@ -55,6 +55,23 @@ def sample_paths(policy: str) -> list[str]:
     return sorted(path for path in paths if path and not (path.startswith(("sys/", "auth/")) and path != path.lower().rstrip("/")))
 
 
+def _usable(policies: t.Iterable[str] | None) -> list[str]:
+    """Return the policies of an entity or group as a conversion stores them."""
+    return sorted({name.strip().lower() for name in policies or ()} - {"", *tables.INTERNAL_POLICIES})
+
+
+def _comparable(principal: Json) -> Json:
+    """Return an entity or group without the details that differ between products."""
+
+    def stable(alias: Json) -> Json:
+        return {field: value for field, value in alias.items() if field not in tables.VOLATILE["alias"]}
+
+    found = {**principal, "policies": _usable(principal.get("policies"))}
+    if "aliases" in principal:
+        return {**found, "aliases": [stable(alias) for alias in principal["aliases"] or ()]}
+    return {**found, "alias": stable(principal.get("alias") or {})}
+
+
 class Survey:
     """One reading of a cluster.
 
@@ -67,6 +84,7 @@ class Survey:
         self._lacking = {kind for product in products for kind in tables.LACKS_KINDS[product]}
         self._found = Inventory(reader.product, hasher.check)
         self._paths: dict[str, list[str]] = {}  # The sample paths of each policy.
+        self._merged: dict[str, str] = {}  # The ID of the entity into which another has been merged.
         self.unreadable: dict[str, str] = {}
 
     def take(self) -> Inventory:
@@ -133,8 +151,12 @@ class Survey:
         name = mount + (listing.entry.format(key) or listing.folder + key)
         values = {} if not listing.entry else self._reader.get(name) if listing.folder else self._reader.find(name)
         aliases = values.get("aliases") if listing.kind == "entity" else None
-        if not (aliases and all(alias.get("mount_path", "").startswith(f"auth/{PREFIX}") for alias in aliases)):
-            self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area)
+        if aliases and all(alias.get("mount_path", "").startswith(f"auth/{PREFIX}") for alias in aliases):
+            return
+        if mount == "identity/" and listing.kind in ("entity", "group"):
+            self._merged.update(dict.fromkeys(values.get("merged_entity_ids") or (), key))
+            values = _comparable(values)
+        self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area)
 
     def _secrets(self, mount: str, versioned: bool) -> None:
         if versioned:
@@ -180,7 +202,9 @@ class Survey:
         values = self._look_up("auth/token/lookup-accessor", {"accessor": accessor})
         if not values or values.get("path", "").startswith(f"auth/{PREFIX}"):  # The proof's own logins.
             return
-        policies = [*(values.get("policies") or ()), *(values.get("identity_policies") or ())]
+        entity, inherited = values.get("entity_id", ""), _usable(values.get("identity_policies"))
+        values = {**values, "entity_id": self._merged.get(entity, entity), "identity_policies": inherited}
+        policies = [*(values.get("policies") or ()), *inherited]
         named = {policy: self._paths[policy] for policy in policies if self._paths.get(policy)}
         paths = sorted({path for paths in named.values() for path in paths})
         allowed = self._look_up("sys/capabilities-accessor", {"accessor": accessor, "paths": paths}) if paths else {}

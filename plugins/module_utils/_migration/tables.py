@@ -42,9 +42,9 @@ KV_TYPES = ("kv", "generic", "cubbyhole")
 ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
     "system": (_in("policies/password", "password policy", area="password-policies"), _in("quotas/rate-limit", "quota", area="quotas")),
     "identity": (
-        _in("entity/id", "entity", area="identity"),
-        _in("group/id", "group", area="identity"),
-        _in("oidc/role", "identity role", area="identity"),
+        _in("entity/id", "entity"),
+        _in("group/id", "group"),
+        _in("oidc/role", "identity role", area="identity-tokens"),
         _in("mfa/login-enforcement", "MFA enforcement", area="mfa"),
     ),
     "pki": (
@@ -77,7 +77,8 @@ AUTH_METHODS: t.Mapping[str, t.Sequence[Listing]] = {
 VOLATILE: t.Mapping[str, t.Collection[str]] = {
     "mount": ("uuid", "running_plugin_version", "running_sha256", "deprecation_status"),
     "token": ("id", "ttl", "issue_time", "last_renewal", "last_renewal_time"),
-    "group": ("modify_index",),
+    "group": ("modify_index", "parent_group_ids"),  # The latter may name deleted groups. Each parent lists its members.
+    "alias": ("mount_path", "mount_type", "local", "merged_from_canonical_ids"),  # Its mount may stay behind.
     "role": ("last_vault_rotation", "next_vault_rotation"),
 }
 # Settings that each product gives its own mounts whenever it starts, by the mount's type.
@@ -86,14 +87,14 @@ SET_AT_START: t.Mapping[str, t.Collection[str]] = {"identity": ("allowed_respons
 INTERNAL_POLICIES = ("root", "response-wrapping", "control-group")
 # Kinds of objects that a product does not have, although it has their mount.
 LACKS_KINDS: t.Mapping[str, t.Collection[str]] = {
-    "holdfast": ("entity", "group", "identity role", "MFA enforcement", "password policy", "quota", "namespace"),
+    "holdfast": ("identity role", "MFA enforcement", "password policy", "quota", "namespace"),
     "openbao": (),
     "vault": (),
 }
 # Fields that a product does not have. A field that restricts a login must never be listed, so that its loss is a difference.
 _ONLY_VAULT = ("alias_metadata", "last_updated_by")
 LACKS_FIELDS: t.Mapping[str, t.Collection[str]] = {
-    "holdfast": (*_ONLY_VAULT, "entity_id", "identity_policies", "external_namespace_policies"),
+    "holdfast": _ONLY_VAULT,
     "openbao": _ONLY_VAULT,
     "vault": ("current_metadata_version",),
 }

@@ -12,10 +12,10 @@ from holdfast.convert.encoding import NEVER, unix_time
 from holdfast.logical import fields, numbers
 
 LEASES, LEASE_INDEX = "sys/expire/id/", "sys/expire/token/"
-# The fields of an entry that the converter knows. `inline_policy` is missing on purpose, because holdfast ignores it.
+# The fields of an entry that the converter knows. holdfast would ignore `inline_policy` and `no_identity_policies`.
 FIELDS = frozenset((
     "type", "id", "external_id", "accessor", "parent", "policies", "path", "meta", "internal_meta", "display_name",
-    "num_uses", "creation_time", "ttl", "explicit_max_ttl", "role", "period", "entity_id", "no_identity_policies",
+    "num_uses", "creation_time", "ttl", "explicit_max_ttl", "role", "period", "entity_id",
     "bound_cidrs", "namespace_id", "cubbyhole_id", "DisplayName", "NumUses", "CreationTime", "ExplicitMaxTTL",
 ))  # fmt: skip
 
@@ -66,6 +66,7 @@ def decode(stored: Record, lease: Record | None) -> TokenEntry:
         cubbyhole_id=stored.get("cubbyhole_id") or random_text(),
         bound_cidrs=stored.get("bound_cidrs") or None,
         role=role,
+        entity_id=stored.get("entity_id") or "",
     )
 
 
@@ -92,6 +93,7 @@ def encode(salt: bytes, token: str, parent: str, entry: TokenEntry) -> dict[str,
             "creation_time": int(entry.creation_time),
             "ttl": round(entry.ttl * SECOND),
             "role": entry.role,
+            "entity_id": entry.entity_id,
             "namespace_id": "root",
             "cubbyhole_id": entry.cubbyhole_id if "." in token else "",
         },
@@ -102,7 +104,10 @@ def encode(salt: bytes, token: str, parent: str, entry: TokenEntry) -> dict[str,
         },
     }
     if entry.path != ROOT_TOKEN_PATH:
-        key, role_name = lease_key(entry.path, name), (entry.meta or {}).get("role_name")
+        key, meta = lease_key(entry.path, name), entry.meta or {}
+        # At a renewal, AppRole reads `role_name`, and JWT and Kubernetes read `role`.
+        internal = {field: meta[field] for field in ("role_name", "role") if field in meta}
+        # The lease names no entity, or a renewal would remove that entity from its external groups.
         records[key] = {
             "lease_id": key.removeprefix(LEASES),
             "client_token": token,
@@ -111,7 +116,7 @@ def encode(salt: bytes, token: str, parent: str, entry: TokenEntry) -> dict[str,
                 **shared,
                 "lease": round(entry.ttl * SECOND),
                 "renewable": entry.renewable,
-                "internal_data": {"role_name": role_name} if role_name else None,  # AppRole reads it at a renewal.
+                "internal_data": internal or None,
                 "token_policies": entry.policies,
                 "metadata": entry.meta,
                 "client_token": token,

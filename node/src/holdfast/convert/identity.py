@@ -1,101 +1,161 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The entities, groups and login MFA of OpenBao and Vault, as far as they decide what a client may do."""
+"""The entities, groups and login MFA of a snapshot, which are read from either layout and written to either."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from functools import partial
 
-from holdfast.convert.encoding import decompressed
+import msgspec
+
+from holdfast.auth.token.records import SALT_KEY, salted_id
+from holdfast.convert import foreign_identity as foreign
 from holdfast.convert.stores import Stores
 from holdfast.core.mounts.entry import MountEntry
+from holdfast.identity import records
+from holdfast.identity.profile import Profile
+from holdfast.identity.records import PREFIX, REVISION, Entity, Group, Principal
 from holdfast.protobuf import Message
 
 _ENFORCEMENTS = "sys/login-mfa/enforcement/"
-
-
-@dataclass(slots=True)
-class Entity:
-    """One entity. `policies` and `groups` include inherited ones, and `values` has those of its identity templates."""
-
-    id: str
-    disabled: bool = False
-    policies: set[str] = field(default_factory=set)
-    groups: set[str] = field(default_factory=set)
-    values: dict[str, str] = field(default_factory=dict)
-
-    @classmethod
-    def named(cls, entity_id: str, name: str) -> Entity:
-        """Return an entity that has only an ID and a name."""
-        return cls(entity_id, values={"identity.entity.id": entity_id, "identity.entity.name": name})
-
-    def add_alias(self, accessor: str, name: str) -> None:
-        """Record the entity's name in the auth method with this accessor."""
-        self.values[f"identity.entity.aliases.{accessor}.name"] = name
+_MEMBERSHIPS = PREFIX + "groups-of/"
+# The folders of holdfast's identity store. All but the records and memberships are indexes.
+_OWN_FOLDERS = (
+    *(f"{kind}{index}/" for kind in ("entity", "group") for index in ("", "-name", "-alias", "-login")),
+    "members/",
+    "groups-of/",
+)
 
 
 class Identity:
-    """The identity store of a snapshot. `entities` also has each entity under the IDs that were merged into it."""
+    """The identity store of a snapshot. `entities` and `groups` have the records by ID."""
 
     def __init__(self) -> None:
         self.entities: dict[str, Entity] = {}
-        self.group_count = 0
-        self._aliases: dict[tuple[str, str], list[Entity]] = defaultdict(list)
+        self.groups: dict[str, Group] = {}
+        self._parents: dict[str, list[str]] = defaultdict(list)  # The direct groups of each entity and group.
+        self._merged: dict[str, str] = {}  # The ID of the entity into which another has been merged.
         self._needs_mfa: set[str] = set()  # Mount accessors, mount types, group IDs and entity IDs.
+        self._mfa_aliases: set[tuple[str, str]] = set()  # Accessors and lower-case alias names that lead to those IDs.
 
-    def read(self, stores: Stores, prefix: str) -> None:
-        """Read the identity store below `prefix` and the MFA enforcements, without claiming any key."""
-        for stored in _items(stores, prefix + "packer/buckets/"):
-            entity = Entity.named(stored.text(2), stored.text(3))
-            entity.disabled, entity.policies = bool(stored.number(11)), set(stored.texts(8))
-            entity.values |= {f"identity.entity.metadata.{name}": text for name, text in stored.pairs(4).items()}
-            self.entities |= dict.fromkeys((entity.id, *stored.texts(7)), entity)
-            for alias in stored.messages(1):
-                self._add_alias(entity, alias)
-        for stored in _items(stores, prefix + "packer/local-aliases/buckets/"):
-            for alias in stored.messages(1):
-                if alias.text(2) in self.entities:
-                    self._add_alias(self.entities[alias.text(2)], alias)
-        self._add_groups({group.text(1): group for group in _items(stores, prefix + "packer/group/buckets/")})
+    def read_own(self, stores: Stores) -> None:
+        """Read and claim the identity store of holdfast."""
+        for key in stores.unclaimed(PREFIX + records.record_key(Entity.kind())):
+            entity = msgspec.json.decode(stores.read(key), type=Entity)
+            self.entities[entity.id] = entity
+        for key in stores.unclaimed(PREFIX + records.record_key(Group.kind())):
+            group = msgspec.json.decode(stores.read(key), type=Group)
+            self.groups[group.id] = group
+        for key in stores.unclaimed(_MEMBERSHIPS):
+            self._add_member(*key.removeprefix(_MEMBERSHIPS).split("/"))
+        stores.drop(PREFIX + REVISION)
+        for folder in _OWN_FOLDERS:
+            stores.drop_below(PREFIX + folder)
+
+    def read_foreign(self, stores: Stores, prefix: str) -> None:
+        """Read the identity store of OpenBao or Vault below `prefix`, and the MFA enforcements. Claim no key."""
+
+        def items(folder: str, namespace_field: int) -> Iterator[Message]:
+            for key in stores.old.keys(prefix + folder):
+                for item in foreign.items(stores.read(key)):
+                    if item.text(namespace_field) in ("", foreign.ROOT_NAMESPACE):
+                        yield item
+
+        for entity in map(foreign.decode_entity, items(foreign.ENTITIES, 12)):
+            self.entities[entity.id] = entity
+            self._merged |= dict.fromkeys(entity.merged_entity_ids, entity.id)
+        for key in stores.old.keys(prefix + foreign.LOCAL_ALIASES):
+            for stored in (alias for item in foreign.items(stores.read(key)) for alias in item.messages(1)):
+                owner, alias = self.entities.get(stored.text(2)), foreign.decode_alias(stored)
+                if owner is not None:
+                    owner.aliases = [*(other for other in owner.aliases if other.id != alias.id), alias]
+        groups = [foreign.decode_group(item) for item in items(foreign.GROUPS, 13)]
+        self.groups = {group.id: group for group, _, _ in groups}
+        for group, parents, members in groups:
+            for parent in parents:
+                self._add_member(group.id, parent)
+            for member in members:
+                self._add_member(member, group.id)
         for key in stores.old.keys(_ENFORCEMENTS):
             enforcement = Message(stores.read(key))
             self._needs_mfa.update(name for number in (4, 5, 6, 7) for name in enforcement.texts(number))
+        for one in self.principals() if self._needs_mfa else ():
+            if self.needs_mfa(None, one):
+                self._mfa_aliases.update((alias.mount_accessor, alias.name.lower()) for alias in one.aliases)
 
-    def _add_alias(self, entity: Entity, alias: Message) -> None:
-        entity.add_alias(alias.text(4), alias.text(7))
-        self._aliases[alias.text(4), alias.text(7).lower()].append(entity)
+    def _add_member(self, member_id: str, group_id: str) -> None:
+        """Record a membership, unless the member or the group has been deleted."""
+        exists = group_id in self.groups and (member_id in self.entities or member_id in self.groups)
+        if exists and group_id not in self._parents[member_id]:
+            self._parents[member_id].append(group_id)
 
-    def _add_groups(self, groups: dict[str, Message]) -> None:
-        """Give the members of each group the policies of that group and of all its ancestors."""
-        self.group_count = len(groups)
-        for group_id, group in groups.items():
-            lineage = [group_id]
-            for known in lineage:
-                lineage += [parent for parent in groups[known].texts(4) if parent in groups and parent not in lineage]
-            policies = {name for known in lineage for name in groups[known].texts(3)}
-            for member in filter(None, map(self.entities.get, group.texts(5))):
-                member.groups.update(lineage)
-                member.policies |= policies
+    def write_own(self, stores: Stores) -> None:
+        """Write the identity store of holdfast."""
+        salted = partial(salted_id, stores.read(SALT_KEY))
+        stores.put(PREFIX + REVISION, b"1")
+        entries: dict[str, bytes] = {}
+        for one in self.principals():
+            entries |= records.entries(salted, one)
+            for group_id in self._parents[one.id]:
+                entries |= dict.fromkeys(records.membership_keys(group_id, one.kind(), one.id), b"1")
+        for key, value in entries.items():
+            stores.put(PREFIX + key, value)
 
-    def of_login(self, mount: MountEntry, alias: str) -> list[Entity]:
-        """Return the entities that a login may get. Before the first login, that is a new one."""
-        new = Entity.named("a-new-entity", "a-new-entity")
-        new.add_alias(mount.accessor, alias)
-        return self._aliases.get((mount.accessor, alias.lower())) or [new]
+    def write_foreign(self, stores: Stores, prefix: str) -> None:
+        """Write the identity store of OpenBao or Vault below `prefix`."""
+        members = defaultdict(list)
+        for entity_id in self.entities:
+            for group_id in self._parents[entity_id]:
+                members[group_id].append(entity_id)
+        entities = {one.id: foreign.encode_entity(one) for one in self.entities.values()}
+        groups = {
+            one.id: foreign.encode_group(one, self._parents[one.id], members[one.id]) for one in self.groups.values()
+        }
+        for folder, messages in ((foreign.ENTITIES, entities), (foreign.GROUPS, groups)):
+            for key, value in foreign.buckets(folder, messages).items():
+                stores.put(prefix + key, value)
 
-    def alias_names(self, mount: MountEntry) -> list[str]:
-        """Return the names that entities have in an auth method, in lower case."""
-        return [name for accessor, name in self._aliases if accessor == mount.accessor]
+    def principals(self) -> list[Principal]:
+        """Return all entities and groups."""
+        return [*self.entities.values(), *self.groups.values()]
 
-    def needs_mfa(self, mount: MountEntry | None, entity: Entity | None) -> bool:
-        """Return whether a login at `mount`, or any login of `entity`, requires MFA."""
-        names = [*((mount.accessor, mount.type) if mount else ()), *((entity.id, *entity.groups) if entity else ())]
+    def entity(self, entity_id: str) -> Entity | None:
+        """Return the entity with this ID, or the one into which it has been merged, or None."""
+        return self.entities.get(entity_id) or self.entities.get(self._merged.get(entity_id, ""))
+
+    def _lineage(self, member_id: str) -> list[str]:
+        """Return the ID of an entity or group, followed by those of its groups and their ancestors."""
+        found = [member_id]
+        for known in found:
+            found += [parent for parent in self._parents[known] if parent not in found]
+        return found
+
+    def template_values(self) -> Iterator[dict[str, str]]:
+        """Yield the values of the identity templates for each entity."""
+        for entity in self.entities.values():
+            yield Profile(entity, [self.groups[group_id] for group_id in self._lineage(entity.id)[1:]]).values
+
+    def same_names(self) -> Iterator[str]:
+        """Yield a description of each two entities, groups or aliases whose names differ at most in case."""
+        seen: dict[tuple[str, str, str], str] = {}
+        for one in self.principals():
+            for accessor, name in (("", one.name), *((alias.mount_accessor, alias.name) for alias in one.aliases)):
+                key = one.kind(), accessor, name.lower()
+                if key in seen:  # The name of an alias can be a role ID, which the report must not show.
+                    place = f"the aliases in {accessor} of " if accessor else ""
+                    yield f"{place}{one.kind()} {seen[key]} and {one.kind()} {one.name}"
+                seen[key] = one.name
+
+    def needs_mfa(self, mount: MountEntry | None, member: Principal | None) -> bool:
+        """Return whether a login at `mount`, or any login of an entity or of a group's members, requires MFA."""
+        names = [*((mount.accessor, mount.type) if mount else ()), *(self._lineage(member.id) if member else ())]
         return not self._needs_mfa.isdisjoint(names)
 
+    def login_needs_mfa(self, mount: MountEntry, alias: str) -> bool:
+        """Return whether the login of one user or role ID requires MFA."""
+        return self.needs_mfa(mount, None) or (mount.accessor, alias.lower()) in self._mfa_aliases
 
-def _items(stores: Stores, prefix: str) -> Iterator[Message]:
-    """Yield the objects in the buckets below `prefix`."""
-    for key in stores.old.keys(prefix):
-        for item in Message(decompressed(stores.read(key))).messages(2):
-            yield Message(Message(item.raw(2)).raw(2))
+    def any_login_needs_mfa(self, mount: MountEntry) -> bool:
+        """Return whether MFA could apply to some login at `mount`, also through an external group."""
+        return self.needs_mfa(mount, None) or any(accessor == mount.accessor for accessor, _ in self._mfa_aliases)

@@ -14,25 +14,23 @@ from holdfast.auth import networks, userpass
 from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.approle.store import ROLES, SALT, Role, accessor_key, role_id_key
 from holdfast.auth.records import Record
-from holdfast.auth.settings import TokenSettings, policy_names
 from holdfast.auth.token import roles as token_roles
 from holdfast.auth.token.records import ROLE_PREFIX
 from holdfast.convert.move import Move
 from holdfast.convert.products import VAULT
 from holdfast.core.login import lockout
 from holdfast.core.mounts.entry import MountEntry
-from holdfast.logical import globs
 from holdfast.storage.types import ABSENT
 
 _BATCH_TYPES = (2, 4)  # The stored numbers of batch and default-batch.
 _HARMLESS = ("alias_metadata",)  # Fields that holdfast ignores, and that restrict nothing.
-_USER_FIELDS = {*userpass.SETTINGS.new(), *_HARMLESS, "PasswordHash", "Password"}
-_ROLE_FIELDS = {*roles.new({}), *_HARMLESS, "bound_cidr_list"}
+_USER_FIELDS = {*userpass.SETTINGS.new(), "PasswordHash", "Password"}
+_ROLE_FIELDS = {*roles.new({}), "bound_cidr_list"}
 _TOKEN_ROLE_FIELDS = {*token_roles.new(""), *_HARMLESS}
 _SECRET_ID_FIELDS = {*secret_ids.shown({}), "token_cidr_list", "SecretIDNumUses"}
 
 
-def _admit(move: Move, kind: str, path: str, record: Record, reason: str) -> bool:
+def admit(move: Move, kind: str, path: str, record: Record, reason: str) -> bool:
     """Report a user or role as dropped if there is a `reason`, and otherwise as moved. Return whether it moves."""
     if reason:
         move.report.log_in_again.append((kind, path, reason))
@@ -43,17 +41,19 @@ def _admit(move: Move, kind: str, path: str, record: Record, reason: str) -> boo
     return True
 
 
-def _login_problem(
-    move: Move, mount: MountEntry, alias: str, record: Record, settings: TokenSettings, known: Collection[str]
-) -> str:
-    """Return why a user or an AppRole role cannot move, or "" if it can. `alias` is its name or role ID."""
-    move.aliases[mount.accessor, lockout.identifier(alias)] = alias
+def settings_problem(move: Move, mount: MountEntry, record: Record, known: Collection[str]) -> str:
+    """Return why the target would not enforce the settings of a user or role with the fields `known`, or ""."""
     binds = record.get("token_strictly_bind_ip") and mount.type in move.source.binds_address
     if binds and mount.type not in move.target.binds_address:
         return f"{move.target.title} does not enforce its token_strictly_bind_ip"
-    shown = settings.shown({**record, "token_type": 0})
-    policies = policy_names([*shown["token_policies"], *(() if shown["token_no_default_policy"] else ("default",))])
-    return move.unknown_settings(record, known) or move.login_risk(mount, alias, policies)
+    return move.unknown_settings(record, {*known, *_HARMLESS})
+
+
+def _login_problem(move: Move, mount: MountEntry, alias: str, record: Record, known: Collection[str]) -> str:
+    """Return why a user or an AppRole role cannot move, or "" if it can. `alias` is its name or role ID."""
+    move.aliases[mount.accessor, lockout.identifier(alias)] = alias
+    needs_mfa = move.identity.login_needs_mfa(mount, alias)
+    return settings_problem(move, mount, record, known) or (move.mfa_reason if needs_mfa else "")
 
 
 def convert_userpass(move: Move, mount: MountEntry) -> None:
@@ -61,10 +61,10 @@ def convert_userpass(move: Move, mount: MountEntry) -> None:
     stores, prefix = move.stores, mount.data + "user/"
     for key in stores.unclaimed(prefix):
         name, user = key.removeprefix(prefix), stores.record(key)
-        reason = _login_problem(move, mount, name, user, userpass.SETTINGS, _USER_FIELDS)
+        reason = _login_problem(move, mount, name, user, _USER_FIELDS)
         if not user.get("PasswordHash"):
             reason = "its password is stored without a hash"
-        if _admit(move, "user", f"{mount.prefix}users/{name}", user, reason):
+        if admit(move, "user", f"{mount.prefix}users/{name}", user, reason):
             stores.carry(key)
         stores.drop(key)
 
@@ -82,8 +82,8 @@ def convert_approle(move: Move, mount: MountEntry) -> None:
         if oldest := record.pop("bound_cidr_list", ""):
             record["secret_id_bound_cidrs"] = [network.strip() for network in oldest.split(",")]
         path, index = f"{mount.prefix}role/{name}", mount.data + role_id_key(salt, record["role_id"])
-        reason = _login_problem(move, mount, record["role_id"], record, roles.SETTINGS, _ROLE_FIELDS)
-        if _admit(move, "role", path, record, reason):
+        reason = _login_problem(move, mount, record["role_id"], record, _ROLE_FIELDS)
+        if admit(move, "role", path, record, reason):
             stores.put_record(key, record)
             role = written = Role(name, record, ABSENT)
             if index in stores.old and index not in stores.new:
@@ -106,7 +106,7 @@ def _convert_secret_id(move: Move, mount: MountEntry, salt: bytes, role: Role, k
     reason = move.unknown_settings(secret, _SECRET_ID_FIELDS)
     if move.inward and not networks.within(secret.get("cidr_list") or (), roles.bound_cidrs(role.record)):
         reason = f"{move.source.title} rejects it, because its networks are not within those of its role"
-    if _admit(move, "secret_id", f"{mount.prefix}role/{role.name}/secret-id-accessor/{accessor}", secret, reason):
+    if admit(move, "secret_id", f"{mount.prefix}role/{role.name}/secret-id-accessor/{accessor}", secret, reason):
         secret["secret_id_num_uses"] = secret.get("secret_id_num_uses") or secret.get("SecretIDNumUses", 0)
         stores.put_record(mount.data + role.folder + key.rpartition("/")[2], {**secret, "SecretIDNumUses": 0})
         stores.carry(index)
@@ -120,7 +120,7 @@ def convert_token_roles(move: Move) -> None:
         role |= {field: value for field, value in stored.items() if value is not None}
         for older in ("period", "explicit_max_ttl", "bound_cidrs"):
             role["token_" + older] = role["token_" + older] or role[older]
-        if _admit(move, "token_role", f"auth/token/roles/{name}", role, _token_role_problem(move, role)):
+        if admit(move, "token_role", f"auth/token/roles/{name}", role, _token_role_problem(move, role)):
             move.stores.put_record(key, role)
         move.stores.drop(key)
 
@@ -128,19 +128,6 @@ def convert_token_roles(move: Move) -> None:
 def _token_role_problem(move: Move, role: Record) -> str:
     if move.outward and role["token_no_default_policy"] and not token_roles.lists_policies(role):
         return f"{move.target.title} ignores token_no_default_policy in a role that lists no policies"
-    if move.loses_identity:
-        # Its tokens get the entity of their creator, or one of `allowed_entity_aliases`.
-        patterns = [pattern.split("*") for pattern in role["allowed_policies_glob"]]
-        matched = [name for name in move.policies if any(globs.matches(name, pattern) for pattern in patterns)]
-        policies = {*role["allowed_policies"], *matched, "default"} - set(role["disallowed_policies"])
-        if name := move.lost_restriction(policies, (), None):
-            return f"the policy {name} restricts its tokens through identity templates"
-        patterns = [pattern.lower().split("*") for pattern in role["allowed_entity_aliases"] or ()]
-        mount = move.mounts["auth/token/"]
-        for alias in move.identity.alias_names(mount):
-            allowed = any(globs.matches(alias, pattern) for pattern in patterns)
-            if allowed and (reason := move.login_risk(mount, alias, policies)):
-                return reason
     return move.unknown_settings(role, _TOKEN_ROLE_FIELDS)
 
 

@@ -13,12 +13,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
-from holdfast.convert import encoding, kv, logins
+from holdfast.convert import encoding, kv, logins, role_methods
 from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
 from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import TOKEN_TYPES, UNMOUNTED_PREFIX, MountEntry, built_in
 from holdfast.core.upgrade_guard import MOVING_PREFIX
+from holdfast.identity.records import RESERVED_POLICIES
 
 _ALIASES = {"generic": "kv"}
 _PLUGIN_FIELDS = ("plugin_version", "running_plugin_version", "running_sha256")
@@ -55,22 +56,43 @@ def _carry(move: Move, mount: MountEntry) -> None:
 
 
 def _identity(move: Move, mount: MountEntry) -> None:
-    """Move the identity store, or report what is lost with it."""
-    if not move.loses_identity:
+    """Move the entities and groups, and report the other settings of the identity store that stay behind."""
+    stores, identity, report = move.stores, move.identity, move.report
+    report.moves.update(entities=len(identity.entities), groups=len(identity.groups))
+    if not move.involves_holdfast:
         _carry(move, mount)
         return
-    identity, keys = move.identity, move.stores.unclaimed(mount.data)
-    entities = {entity.id: entity for entity in identity.entities.values()}.values()
-    counts = {
-        "entities that have policies or are disabled": sum(bool(one.policies or one.disabled) for one in entities),
-        "groups": identity.group_count,
-        "OIDC and other settings": sum(not _PLAIN_IDENTITY.match(key, len(mount.data)) for key in keys),
-    }
-    if lost := "; ".join(f"{what}: {count}" for what, count in counts.items() if count):
-        move.report.left_behind["identity"] = f"Clients lose the policies of their entities and groups ({lost})."
-    elif entities:
-        move.report.notes.append(f"Entities that do not move, and have no policies or groups: {len(entities)}.")
-    move.stores.drop(*keys)
+    stripped = []
+    for one in identity.principals():
+        names = {name.strip().lower() for name in one.policies} - {""}
+        one.policies = sorted(names.difference(RESERVED_POLICIES))
+        if len(one.policies) < len(names):
+            stripped.append(f"{one.kind()} {one.name}")
+    if stripped:
+        report.notes.append(f"These lose the policy {' or '.join(RESERVED_POLICIES)}: {listed(stripped)}.")
+    if move.outward:
+        identity.write_foreign(stores, mount.data)
+        return
+    if same := listed(identity.same_names()):
+        report.problems.append(
+            f"holdfast ignores case in names, and cannot tell these apart: {same}; rename, merge or delete one of each, "
+            "and save a new snapshot"
+        )
+    identity.write_own(stores)
+    keys = stores.unclaimed(mount.data)
+    if count := sum(not _PLAIN_IDENTITY.match(key, len(mount.data)) for key in keys):
+        report.left_behind["identity-tokens"] = (
+            f"The settings for identity tokens and for being an OIDC provider ({count} stored records)."
+        )
+    stores.drop(*keys)
+
+
+def _role_method(move: Move, mount: MountEntry) -> None:
+    (role_methods.convert if move.involves_holdfast else _carry)(move, mount)
+
+
+def _role_method_obstacle(move: Move, mount: MountEntry) -> str:
+    return (role_methods.obstacle if move.involves_holdfast else _only_in_openbao)(move, mount)
 
 
 def _only_in_openbao(move: Move, mount: MountEntry) -> str:
@@ -88,11 +110,12 @@ def _only_in_openbao(move: Move, mount: MountEntry) -> str:
 
 
 _SHARED_ENGINES = ("database", "kubernetes", "ldap", "openldap", "pki", "rabbitmq", "ssh", "totp", "transit")
-_SHARED_AUTH = ("cert", "jwt", "kerberos", "kubernetes", "ldap", "oidc", "radius")
+_SHARED_AUTH = ("cert", "kerberos", "ldap", "radius")
 _SHARED = Kind(_carry, (VAULT,), _only_in_openbao)
 KINDS: dict[tuple[str, str], Kind] = {
     **{("mounts", name): _SHARED for name in _SHARED_ENGINES},
     **{("auth", name): _SHARED for name in _SHARED_AUTH},
+    **{("auth", name): Kind(_role_method, obstacle=_role_method_obstacle) for name in role_methods.TYPES},
     ("mounts", "system"): Kind(_elsewhere),
     ("mounts", "cubbyhole"): Kind(_elsewhere),
     ("mounts", "identity"): Kind(_identity),
@@ -105,9 +128,13 @@ KINDS: dict[tuple[str, str], Kind] = {
 
 
 def select(move: Move) -> None:
-    """Read the mount tables, decide which mounts move, and read the identity store if it does not."""
-    stores, report = move.stores, move.report
-    for mount in _read(move):
+    """Read the mount tables and the identity store, and decide which mounts move."""
+    stores, report, found = move.stores, move.report, _read(move)
+    if move.outward:
+        move.identity.read_own(stores)
+    else:
+        move.identity.read_foreign(stores, {mount.prefix: mount for mount in (*built_in(), *found)}["identity/"].data)
+    for mount in found:
         if mount.next_options:
             report.problems.append(f"the mount {mount.path} is being upgraded; wait for that, and save a new snapshot")
         if not (obstacle := _obstacle(move, mount)):
@@ -122,8 +149,6 @@ def select(move: Move) -> None:
         move.mounts.setdefault(mount.prefix, mount)
     if stores.drop_below(UNMOUNTED_PREFIX) + stores.drop_below(MOVING_PREFIX):
         report.problems.append("a mount is being disabled, moved or upgraded; wait for that, and save a new snapshot")
-    if move.loses_identity:
-        move.identity.read(stores, move.mounts["identity/"].data)
 
 
 def _read(move: Move) -> list[MountEntry]:

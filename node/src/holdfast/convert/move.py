@@ -3,12 +3,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from holdfast.convert import lost_rules
-from holdfast.convert.identity import Entity, Identity
+from holdfast.convert.identity import Identity
 from holdfast.convert.products import HOLDFAST, Product
 from holdfast.convert.report import Report, listed
 from holdfast.convert.stores import Stores
@@ -23,7 +22,7 @@ class Move:
     - `presented`: the tokens that the operator has given.
     - `mounts`, `left_mounts`: the secrets engines and auth methods that move and that do not, by API path.
     - `policies`: the rules of each policy, including those with identity templates.
-    - `identity`: the entities and MFA enforcements that the target will not apply.
+    - `identity`: the entities, groups and MFA enforcements of the source.
     - `aliases`: the name of each user or role ID, by mount accessor and the name under which holdfast locks it out.
     - `batch_issuers`: the API paths of the mounts, roles and users that issue batch tokens.
     """
@@ -51,9 +50,14 @@ class Move:
         return self.source is HOLDFAST
 
     @property
-    def loses_identity(self) -> bool:
-        """Return whether the source has entities and the target does not."""
-        return self.source.has_identity and not self.target.has_identity
+    def involves_holdfast(self) -> bool:
+        """Return False for a move from OpenBao to Vault, which store most things alike."""
+        return self.inward or self.outward
+
+    @property
+    def mfa_reason(self) -> str:
+        """Return the reason to drop a client whose login requires MFA, or "" if the target has MFA."""
+        return "" if self.target.has_mfa else f"its login requires MFA, which {self.target.title} does not have"
 
     def mount_of(self, path: str) -> MountEntry | None:
         """Return the source's mount that contains an API path, whether it moves or not."""
@@ -66,44 +70,7 @@ class Move:
 
     def serves(self, rule: Rule) -> bool:
         """Return False if all paths of a policy rule belong to something that does not move."""
-        return not rule.path.startswith((*self.left_mounts, "identity/", "agent-registry/"))
-
-    def login_risk(self, mount: MountEntry, alias: str, policies: Collection[str]) -> str:
-        """Return why a user or role would gain a permission in the target, or "" if it would not."""
-        entities = self.identity.of_login(mount, alias)
-        return next(filter(None, (self.risk(mount, entity, policies) for entity in entities)), "")
-
-    def risk(
-        self, mount: MountEntry | None, entity: Entity | None, policies: Collection[str], *, inherits: bool = True
-    ) -> str:
-        """Return why a client would gain a permission in the target, or "" if it would not.
-
-        `mount` is the auth method of its login, and `inherits` says whether it gets the policies of its entity.
-        """
-        if not self.target.has_mfa and self.identity.needs_mfa(mount, entity):
-            return f"its login requires MFA, which {self.target.title} does not have"
-        if entity is None or not self.loses_identity:
-            return ""
-        if entity.disabled:
-            return f"its entity is disabled, and {self.target.title} has no entities"
-        if "root" in policies:
-            return ""
-        name = self.lost_restriction(policies, entity.policies if inherits else (), entity.values)
-        return name and f"the policy {name} restricts it through its entity, and {self.target.title} has no entities"
-
-    def lost_restriction(self, own: Collection[str], inherited: Iterable[str], values: Mapping[str, str] | None) -> str:
-        """Return a policy that restricts a client only as long as it has an entity, or "" if there is none.
-
-        The client has the policies `own`, and its entity has the policies `inherited` and the template `values`.
-        """
-        kept = [rule for name in own for rule in self.policies.get(name, ()) if "{{" not in rule.path]
-        for name in sorted({*own, *inherited}):
-            for rule in self.policies.get(name, ()):
-                if (name not in own or "{{" in rule.path) and self.serves(rule):
-                    lost = lost_rules.expanded(rule, values)
-                    if lost is not None and lost_rules.restricts(lost, kept):
-                        return name
-        return ""
+        return not rule.path.startswith((*self.left_mounts, "agent-registry/"))
 
     def unknown_settings(self, record: Mapping[str, Any], known: Collection[str]) -> str:
         """Return a reason to drop a record that sets fields besides `known`, because they might restrict it, or ""."""

@@ -12,12 +12,11 @@ from holdfast.api.table import router
 from holdfast.auth import settings
 from holdfast.auth.token.entry import WRAPPING
 from holdfast.convert.encoding import unix_time
-from holdfast.convert.lost_rules import overlap
 from holdfast.convert.move import Move
 from holdfast.convert.products import VAULT
 from holdfast.convert.report import listed
 from holdfast.core.paths import Paths
-from holdfast.core.policy import hcl
+from holdfast.core.policy import hcl, templates
 from holdfast.core.policy.acl import Acl, Permission, Rule
 from holdfast.core.policy.parser import all_rules
 from holdfast.core.policy.store import DEFAULT_POLICY, PREFIX
@@ -25,6 +24,8 @@ from holdfast.hcl import syntax
 
 _API = "sys/policies/acl/"
 _CASELESS = re.compile(r"(?:sys/policy|sys/policies/acl|auth/.+/(?:role|users|login))/[^+]")
+_CHOSEN_VALUE = re.compile(r"\{\{[^}]*(?:\.name\s*\}|metadata\.)")  # A template whose value is not a generated ID.
+_OWN_ENTITY = "identity/entity/name/{{identity.entity.name}}"  # The default policy lets each entity read this.
 _ALIASED = {item.name for item in settings.PARAMETERS} | {"ttl", "meta", "secret_id_bound_cidrs"}
 
 
@@ -56,6 +57,7 @@ def convert(move: Move) -> None:
             stores.put_record(key, {**record, "Raw": text, "Version": 2, "Templated": "{{" in text})
         move.report.moves["policies"] += 1
     _report_differences(move, paths)
+    _report_templates(move)
 
 
 def _is_built_in(text: str) -> bool:
@@ -77,7 +79,8 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
                 yield f'path "{path}": {word} is not supported'
     if move.target is VAULT and (repeated := _repeated_attribute(text)):
         yield f"a block sets {repeated} twice"
-    if not (move.inward or move.outward):
+    if not move.involves_holdfast:  # Only the paths with templates matter then.
+        move.policies[name] = [Rule(path, False, False, Permission(frozenset())) for path, _ in blocks if "{{" in path]
         return
     rules = all_rules(text, paths)
     move.policies[name] = [rule for _, rule in rules]
@@ -109,6 +112,22 @@ def _repeated_attribute(text: str) -> str:
     return ""
 
 
+def _overlap(one: Rule, other: Rule) -> bool:
+    """Return whether some path matches both rules, ignoring case."""
+    first, second = one.path.lower().split("/"), other.path.lower().split("/")
+    for count, (left, right) in enumerate(zip(first, second, strict=False), 1):
+        left_open, right_open = one.prefix and count == len(first), other.prefix and count == len(second)
+        if left_open or right_open:
+            return (
+                "+" in (left, right)
+                or (left_open and right.startswith(left))
+                or (right_open and left.startswith(right))
+            )
+        if left != right and "+" not in (left, right):
+            return False
+    return len(first) == len(second)
+
+
 def _depends_on_spelling(rule: Rule, paths: Paths) -> bool:
     """Return whether OpenBao and Vault let a client avoid a rule by spelling a path or a parameter differently."""
     permission = rule.permission
@@ -116,24 +135,30 @@ def _depends_on_spelling(rule: Rule, paths: Paths) -> bool:
         return rule.path.startswith(paths.built_in) and (not rule.prefix or bool(_CASELESS.match(rule.path)))
     limited = {*permission.denied, *(permission.allowed if "*" in permission.allowed else ())}
     return (any(permission.denied.values()) or not limited.isdisjoint(_ALIASED)) and any(
-        overlap(rule, Rule(prefix, True, False, permission)) for prefix in paths.built_in
+        _overlap(rule, Rule(prefix, True, False, permission)) for prefix in paths.built_in
     )
+
+
+def _report_templates(move: Move) -> None:
+    """Ask for consent if a template's value with a slash or a wildcard could give a client other paths than before."""
+    rules = [(name, rule) for name, found in move.policies.items() for rule in found if move.serves(rule)]
+    rules = [(name, rule) for name, rule in rules if _CHOSEN_VALUE.search(rule.path)]
+    if move.target is VAULT:
+        names = {name for name, rule in rules if rule.path != _OWN_ENTITY}
+        effect = "In Vault, a template value with /, * or + widens a rule to other paths"
+    else:
+        names, rules = set(), [(name, rule) for name, rule in rules if rule.path != _OWN_ENTITY]
+        effect = f"Some entities have template values with /, * or +, which {move.target.title} treats differently"
+    for values in move.identity.template_values() if rules else ():
+        names.update(name for name, rule in rules if templates.is_unsafe(rule, values))
+    if names:
+        move.report.left_behind["template-values"] = f"{effect}. These policies are affected: {listed(names)}."
 
 
 def _report_differences(move: Move, paths: Paths) -> None:
     """Report the policies whose text moves, but whose effect depends on the product."""
     report, target = move.report, move.target.title
     rules = [(name, rule) for name, found in move.policies.items() for rule in found if move.serves(rule)]
-    templated = listed(name for name, rule in rules if "{{" in rule.path)
-    if templated and move.loses_identity:
-        report.left_behind["templates"] = (
-            f"Rules with identity templates grant nothing in {target}. These policies have some: {templated}."
-        )
-    elif templated and not move.source.has_identity:
-        report.left_behind["inactive-templates"] = (
-            f"Rules with identity templates grant nothing in {move.source.title}, and will take effect in {target}. "
-            f"These policies have some: {templated}."
-        )
     if move.outward and (names := listed(name for name, rule in rules if _depends_on_spelling(rule, paths))):
         report.left_behind["strict-matching"] = (
             f"In {target}, a client may avoid a rule that denies a path or a parameter by spelling it differently, such "

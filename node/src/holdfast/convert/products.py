@@ -14,7 +14,7 @@ class Product:
     """A product whose snapshots can be read and written.
 
     - `whole_tables`: whether each mount table is one stored value, instead of one value for each mount.
-    - `has_identity`: whether it has entities, groups and identity templates. `has_mfa` is the same for login MFA.
+    - `has_mfa`: whether it has login MFA.
     - `binds_address`: the auth methods in which it enforces `token_strictly_bind_ip`.
     - `lacks`: the seal types, and the capabilities and attributes of policy rules, that only other products support.
     - `reserved`: the API paths that it uses for built-in mounts and policies which other products do not have.
@@ -25,14 +25,15 @@ class Product:
     root_key: str = ROOT_KEY_KEY
     lockouts: str = lockout.PREFIX
     whole_tables: bool = False
-    has_identity: bool = True
     has_mfa: bool = True
     binds_address: tuple[str, ...] = ()
     lacks: tuple[str, ...] = ()
     reserved: tuple[str, ...] = ()
 
 
-HOLDFAST = Product("holdfast", "holdfast", has_identity=False, has_mfa=False, binds_address=("approle", "userpass"))
+HOLDFAST = Product(
+    "holdfast", "holdfast", has_mfa=False, binds_address=("approle", "userpass", "jwt", "oidc", "kubernetes")
+)
 OPENBAO = Product("openbao", "OpenBao", binds_address=("userpass",))
 VAULT = Product(
     "vault",

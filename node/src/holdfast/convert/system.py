@@ -32,7 +32,7 @@ from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY
 from holdfast.core.lifecycle.leader_record import LEADER_KEY
 from holdfast.core.lifecycle.unsealed import CLUSTER_INFO_KEY
 from holdfast.core.seal.rekey_response import RESPONSE_KEY
-from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY, SAFEGUARDS_FORMAT
+from holdfast.core.upgrade_guard import FORMAT_MARKERS, IDENTITY_FORMAT, SAFEGUARDS_FORMAT
 from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_CONFIG_KEY, SEAL_KEY_KEY, UNSEAL_KEYS_KEY
 
@@ -66,7 +66,7 @@ RULES = (
     Rule((ROOT_KEY_KEY, VAULT.root_key, UPGRADES, RESPONSE_KEY, "core/canary-keyring", "core/seal-gen-info"), NEVER),
     Rule((RAFT_TLS_KEY, LEADER_KEY, "core/leader/", "core/lock", "core/initialize-lock", "raftchunking/"), NEVER),
     Rule(("autopilot/", "core/raft/autopilot/state", "core/cluster/local/name", "core/cluster/feature-flags"), NEVER),
-    Rule((FORMAT_MARKER_KEY, VERSIONS, "core/moved/", "core/status/self-init"), NEVER),
+    Rule((*FORMAT_MARKERS.values(), VERSIONS, "core/moved/", "core/status/self-init"), NEVER),
     Rule(("sys/metrics/", "sys/counters/", "sys/billing/"), NEVER),
     Rule(("core/wrapping/jwtkey", "core/sscGenCounter/", "core/group-policy-application-mode"), TO_VAULT),
     Rule(("sys/quotas/config", "sys/quotas/default_rate_limit_exempt_paths_toggle"), TO_VAULT),
@@ -103,7 +103,8 @@ def convert(move: Move) -> None:
     root_key = upgrade_entries(stores.keyring, stores.keyring)[ROOT_KEY_KEY]
     stores.put(move.target.root_key, stores.keyring.decrypt(ROOT_KEY_KEY, root_key))
     if move.inward:
-        stores.put(FORMAT_MARKER_KEY, b"%d" % SAFEGUARDS_FORMAT)
+        for number in (SAFEGUARDS_FORMAT, IDENTITY_FORMAT):
+            stores.put(FORMAT_MARKERS[number], b"%d" % number)
     else:
         stores.put_record(RAFT_TLS_KEY, _raft_keyring())
     if move.target is OPENBAO:  # A restore recognises OpenBao's snapshots by their version history.

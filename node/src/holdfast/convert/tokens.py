@@ -100,13 +100,12 @@ def _foreign_problem(move: Move, stored: Record, entry: TokenEntry) -> str:
         return f"it is from {mount.prefix}, which is left behind"
     if not move.inward:
         return ""
-    entity = move.identity.entities.get(stored.get("entity_id") or "")
-    if stored.get("entity_id") and entity is None:
+    entity = move.identity.entity(entry.entity_id)
+    if entry.entity_id and entity is None:
         return "its entity has been deleted"
     login = mount if mount is not None and mount.table == "auth" and mount.type != "token" else None
-    return move.unknown_settings(stored, foreign_tokens.FIELDS) or move.risk(
-        login, entity, entry.policies, inherits=not stored.get("no_identity_policies")
-    )
+    needs_mfa = move.identity.needs_mfa(login, entity)
+    return move.unknown_settings(stored, foreign_tokens.FIELDS) or (move.mfa_reason if needs_mfa else "")
 
 
 def _cubbyhole(move: Move, salt: bytes, token: str, entry: TokenEntry) -> str:
@@ -116,8 +115,10 @@ def _cubbyhole(move: Move, salt: bytes, token: str, entry: TokenEntry) -> str:
 
 def _move_in(move: Move, salt: bytes, token: _Token) -> None:
     stores, mount, entry = move.stores, move.mount_of(token.entry.path), token.entry
+    entity = move.identity.entity(entry.entity_id)
     entry = replace(
         entry,
+        entity_id=entity.id if entity else "",
         parent=entry.parent and salted_id(salt, entry.parent),
         cubbyhole_id=_cubbyhole(move, salt, token.name, entry),
         internal_meta={"mount_accessor": mount.accessor} if mount is not None and mount.type != "token" else None,
