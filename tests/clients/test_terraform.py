@@ -6,16 +6,19 @@ TOFU_BIN names the program in a conda environment that also has the provider. `m
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import pathlib
 import re
 import shutil
 import subprocess
+import threading
 import typing as t
 
 import pytest
 from tests.client.ways import Cluster
+from tests.providers import FakeProvider
 
 TOFU = os.environ.get("TOFU_BIN", "")
 if not TOFU:
@@ -27,7 +30,21 @@ Tofu = t.Callable[..., str]
 
 
 @pytest.fixture
-def tofu(three: Cluster, environment: dict[str, str], tmp_path: pathlib.Path) -> Tofu:
+def provider() -> t.Iterator[FakeProvider]:
+    """Provide an OpenID provider, which serves in a thread."""
+    fake, loop = FakeProvider(), asyncio.new_event_loop()
+    running, thread = fake.running(), threading.Thread(target=loop.run_forever)
+    loop.run_until_complete(running.__aenter__())
+    thread.start()
+    yield fake
+    loop.call_soon_threadsafe(loop.stop)
+    thread.join()
+    loop.run_until_complete(running.__aexit__(None, None, None))
+    loop.close()
+
+
+@pytest.fixture
+def tofu(three: Cluster, provider: FakeProvider, environment: dict[str, str], tmp_path: pathlib.Path) -> Tofu:
     """Provide a function that runs OpenTofu on the page's example and resources.tf, without the network, and returns its output."""
     (example,) = re.findall(r"```hcl\n(.*?)```", PAGE.read_text(), re.DOTALL)
     (tmp_path / "example.tf").write_text(example)
@@ -38,6 +55,7 @@ def tofu(three: Cluster, environment: dict[str, str], tmp_path: pathlib.Path) ->
         "CHECKPOINT_DISABLE": "1",
         "TF_CLI_CONFIG_FILE": str(tmp_path / "tofurc"),
         "TF_INPUT": "0",
+        "TF_VAR_issuer": provider.url,
         "VAULT_ADDR": three.standbys()[0].address,
         "VAULT_TOKEN": three.token,
     }
@@ -62,11 +80,15 @@ def apply(tofu: Tofu, *options: str) -> dict[str, list[str]]:
     return {item["address"]: item["change"]["actions"] for item in planned if item["change"]["actions"] != ["no-op"]}
 
 
-def test_apply_move_upgrade_recreate_and_destroy(three: Cluster, tofu: Tofu) -> None:
+def test_apply_move_upgrade_recreate_and_destroy(three: Cluster, provider: FakeProvider, tofu: Tofu) -> None:
     server = three.leader()
     before = [set(server.get(path).data) for path in ("sys/mounts", "sys/auth")]
     documented = set(re.findall(r"`(vault_\w+)`", PAGE.read_text())) - {"vault_version_override"}
     assert {address.partition(".")[0] for address in apply(tofu)} == documented
+
+    login = {"role": "deploy", "jwt": provider.token(ref="release-1", groups=["web-team"])}
+    assert server.post("auth/ci/login", login).json["auth"]["identity_policies"] == ["all", "person", "web"]
+    assert apply(tofu) == {}  # The login has changed an alias's metadata and a group's members.
 
     assert server.post("kv-old/a", {"colour": "blue"}).status == 204
     assert server.post("auth/people-old/users/ann", {"password": "planted"}).status == 204
@@ -91,4 +113,5 @@ def test_apply_move_upgrade_recreate_and_destroy(three: Cluster, tofu: Tofu) -> 
 
     tofu("destroy", "-auto-approve", *changed)
     assert [set(server.get(path).data) for path in ("sys/mounts", "sys/auth")] == before
-    assert server.get("auth/token/roles/ci").status == 404
+    gone = ("auth/token/roles/ci", "identity/entity/name/ann", "identity/group/id?list=true", "identity/group-alias/id?list=true")
+    assert {server.get(path).status for path in gone} == {404}
