@@ -41,6 +41,8 @@ options:
         description:
           - The fields that are compared with the server's. If one differs, all of them are written.
           - They appear in the diff, except for those of KV secrets.
+          - Below C(identity/entity/name) and C(identity/group/name), C(aliases) maps the path of an auth method to the name of an alias.
+            C(member_entities) and C(member_groups) list the members of a group by name.
         type: dict
       write_only:
         description:

@@ -75,10 +75,6 @@ def provider(three: Cluster, port: int, tmp_path_factory: pytest.TempPathFactory
     """Provide the provider of the mount oidc, whose group staff has the policy app."""
     with oidc_provider.provider([f"http://localhost:{port}/oidc/callback"]) as found:
         configure(three, tmp_path_factory.mktemp("play"), "oidc", oidc_discovery_url=found.issuer, oidc_client_secret=found.client_secret)
-        root = three.root()
-        group = root.secrets.identity.create_or_update_group("staff", group_type="external", policies=["app"])["data"]["id"]
-        accessor = root.sys.list_auth_methods()["data"]["oidc/"]["accessor"]
-        root.secrets.identity.create_or_update_group_alias("staff", mount_accessor=accessor, canonical_id=group)
         yield found
 
 

@@ -113,6 +113,70 @@ def test_a_key_that_is_no_longer_declared_leaves_its_secret(server: SingleServer
     assert server.request("GET", "keys/data/a").json()["data"]["data"] == {"new": "2"}
 
 
+def test_entities_and_groups_are_declared_by_name(server: SingleServer) -> None:
+    (block,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "identity.md").read_text())
+    example = yaml.safe_load(block.replace("userpass: ann", "people: ann").replace("sys/auth/userpass", "sys/auth/people"))[
+        "holdfast_config"
+    ]
+
+    def read(path: str) -> t.Any:
+        return server.request("GET", f"identity/{path}").json()["data"]
+
+    def policies() -> list[str]:
+        return sorted(
+            Api(server.url, login(server, "people", PASSWORD))
+            .request("GET", "auth/token/lookup-self")
+            .json()["data"]
+            .get("identity_policies", ())
+        )
+
+    settles(server, example[0], entry("auth/people/users/ann", {"password": PASSWORD}))
+    assert policies() == []  # This login creates another entity, which has the alias.
+    settles(server, *example)
+    assert policies() == ["on-call"]
+    web = read("group/name/web")
+    assert (web["alias"]["mount_path"], web["alias"]["name"]) == ("auth/oidc/", "web-team")
+    assert read("group/name/on-call")["member_group_ids"] == [web["id"]]
+    spelt = entry("identity/group/name/WEB", type="external", aliases={"auth/oidc/": "Web-Team"})
+    assert not apply(server, *example[:3], spelt, entry("identity/group/name/on-call", member_entities=["ANN"]))["changed"]
+
+    settles(server, absent("sys/auth/oidc"), allow_unmount=True)
+    assert len(settles(server, *example)["written"]) == 3  # The aliases follow the new accessor.
+    changed = settles(
+        server,
+        entry("identity/entity/name/ann", aliases={"people": "ann"}),
+        entry("identity/group/name/shop", type="external", aliases={"oidc": "web-team"}),
+        entry("identity/group/name/on-call", member_entities=[], member_groups=["shop"]),
+        prune=["identity/group/name"],
+    )
+    assert 'member_groups: ["web"]' in changed["diff"][2]["before"]
+    assert (changed["deleted"], policies()) == (["identity/group/name/web"], [])
+    assert [alias["name"] for alias in read("entity/name/ann")["aliases"]] == ["ann"]
+    assert read("group/name/shop")["alias"]["name"] == "web-team"
+
+
+@pytest.mark.parametrize(
+    ("kind", "data", "message"),
+    [
+        ("entity", {"aliases": {"nowhere": "a"}}, "add an entry sys/auth/nowhere"),
+        ("entity", {"aliases": {"token": "FIRST"}}, "have the same alias"),
+        ("entity", {"aliases": ["a"]}, "one name, as text"),
+        ("entity", {"member_entities": ["first"]}, "only an internal group"),
+        ("group", {"aliases": {"token": "a"}}, "type: external"),
+        ("group", {"type": "external", "alias": {"token": "a"}}, "did you mean aliases"),
+        ("group", {"type": "external", "aliases": {"token": "a", "other": "a"}}, "only one alias"),
+        ("group", {"member_entities": ["nobody"]}, "identity/entity/name/nobody, which must exist"),
+        ("group", {"member_groups": ["bad"]}, "an earlier entry"),
+        ("group", {"member_entities": "first"}, "a list of names"),
+        ("group", {"member_entities": [], "member_entity_ids": []}, "by name or by ID"),
+    ],
+)
+def test_a_wrong_alias_or_member_is_refused_first(server: SingleServer, kind: str, data: dict[str, t.Any], message: str) -> None:
+    with pytest.raises(ModuleFailed, match=message):
+        apply(server, entry("identity/entity/name/first", aliases={"token": "first"}), entry(f"identity/{kind}/name/bad", **data))
+    assert not exists(server, "identity/entity/name/first")
+
+
 def test_a_kv_mount_is_upgraded(server: SingleServer) -> None:
     settles(server, entry("sys/mounts/grown", type="kv"), entry("grown/a", v="kept"))
     with pytest.raises(ModuleFailed, match="cannot be pruned in the run that upgrades"):

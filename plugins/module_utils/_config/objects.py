@@ -11,7 +11,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._config import mounts, values
+from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import SECRET_FIELDS, Entry, Fields, escaped, suggestion
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError
@@ -76,6 +76,8 @@ def check(entry: Entry, table: mounts.Table) -> None:
 def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
     """Read an object and compare it with its entry."""
     actual = read(client, waiter, _source(entry, table))
+    if actual is not None and identity.kind_of(entry):
+        return identity.compare(client, entry, actual)
     if is_secret(entry, table):
         return Change(entry, actual, _secret_differences(entry, actual, table) if actual is not None else (), secret=True)
     if actual is not None and "role_id" in entry.data and "role_id" not in actual and entry.path.startswith("auth/"):
@@ -118,13 +120,16 @@ def check_spelling(client: Client, entry: Entry) -> None:
         listed = PARAMETER.findall(str(client.get(f"{escaped(entry.path)}?help=1").body.get("help")))
     except ApiError:
         return
-    for name in entry.body:
+    for name in identity.api_fields(entry).body:
         if name not in listed and (hint := suggestion(name, listed, TYPO_SIMILARITY)):
             raise RaftError(f"{entry.path} has no field {name}{hint}")
         if listed and name not in listed and name in entry.write_only and entry.path.startswith("auth/"):
             raise RaftError(f"{entry.path} has no field {name}; check its spelling")
 
 
-def write(client: Client, waiter: Waiter, entry: Entry) -> None:
+def write(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> None:
     """Write all fields of an entry, because some paths reset the fields that are left out."""
-    request(waiter, lambda: client.put(escaped(entry.path), entry.body))
+    if identity.kind_of(entry):
+        identity.write(client, entry, table)
+    else:
+        request(waiter, lambda: client.put(escaped(entry.path), entry.body))

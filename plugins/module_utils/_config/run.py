@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import capabili
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._config import mounts, objects, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, objects, pruning
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Entry, escaped, suggestion
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
@@ -22,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 SHOWN_CHARACTERS = 200
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
+CASELESS = ("userpass", "approle", "token", "jwt", "oidc", "kubernetes", "identity")  # The mount types whose names ignore case.
 
 
 def destroys_data(entry: Entry) -> bool:
@@ -56,6 +57,7 @@ class Run:
         for entry in self._objects:
             objects.check(entry, future)
         self._check_names(future)
+        identity.check(self.client, self._objects, future)
         self._check_absent()
         of_mounts = [change for change in (mounts.compare(entry, self._table) for entry in self._mounts) if change.is_due]
         changes = [
@@ -136,7 +138,7 @@ class Run:
         seen: dict[str, str] = {}
         for entry in self._objects:
             prefix = mounts.containing(table, entry.path)
-            ignores_case = entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in ("userpass", "approle", "token")
+            ignores_case = entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in CASELESS
             if ignores_case and (first := seen.setdefault(prefix + entry.path.lower(), entry.path)) != entry.path:
                 raise RaftError(f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them")
 
@@ -191,7 +193,7 @@ class Run:
     def _send(self, change: Change) -> None:
         entry = change.entry
         if entry.present:
-            objects.write(self.client, self.waiter, entry)
+            objects.write(self.client, self.waiter, entry, self._table)
         else:
             objects.request(self.waiter, lambda: self.client.delete(escaped(entry.path)))
         self.done.append(change)
