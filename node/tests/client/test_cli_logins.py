@@ -120,6 +120,15 @@ def test_a_locked_user_is_not_told_to_log_in(nobody: Cli, cluster: Cluster) -> N
     assert "run holdfast login" not in locked.stderr
 
 
+def test_a_disabled_entity_is_named_as_a_cause(nobody: Cli, cluster: Cluster) -> None:
+    ann, leader = user(cluster.root()), cluster.leader()
+    auth = leader.post(f"auth/userpass/login/{ann['username']}", {"password": ann["password"]}, token="").json["auth"]
+    assert leader.post(f"identity/entity/id/{auth['entity_id']}", {"disabled": True}).status == 204
+    login = nobody("login", "-method=userpass", f"username={ann['username']}", "password=-", stdin=ann["password"])
+    for refused in (login, nobody("token", "lookup", BAO_TOKEN=auth["client_token"])):
+        assert (refused.returncode, "the entity is disabled" in refused.stderr) == (2, True), refused.stderr
+
+
 def test_a_machine_logs_in_with_a_wrapped_secret_id(admin: Cli, nobody: Cli, cluster: Cluster) -> None:
     name, login = role(cluster.root(), token_ttl="1h")
     path = f"auth/approle/role/{name}/secret-id"

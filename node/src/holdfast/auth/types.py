@@ -52,7 +52,8 @@ class Authentication:
     """The identity behind a successful login, and the properties of its token.
 
     The token's display name is the mount's path followed by `name`. `alias` is the client's name in this auth method,
-    which decides its entity, or "" for none. `groups` has the alias names of its external groups.
+    which decides its entity, or "" for none. `groups` has the alias names of its external groups. The alias gets
+    `alias_metadata`, or the token's `metadata` if that is None.
     """
 
     policies: tuple[str, ...]
@@ -64,6 +65,7 @@ class Authentication:
     bound_cidrs: tuple[str, ...] = ()
     metadata: Mapping[str, str] = field(default_factory=dict)
     alias: str = field(default="", repr=False)
+    alias_metadata: Mapping[str, str] | None = None
     groups: tuple[str, ...] = ()
 
 

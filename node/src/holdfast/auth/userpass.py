@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import networks, passwords
@@ -79,7 +80,7 @@ class Userpass(AuthMethod):
         who = SETTINGS.authentication(user, request.address, name, {"username": name})
         if who.bound_cidrs and not networks.holds(who.bound_cidrs, request.address):
             raise denied()
-        return LoginResponse(who=who)
+        return LoginResponse(who=replace(who, alias_metadata={}))
 
     async def renewal(self, token: TokenEntry) -> TokenLifetime:
         """Return the user's current token lifetime.

@@ -28,7 +28,7 @@ _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----EN
 _UNKNOWN_ISSUER = (18, 19, 20, 21)  # OpenSSL's X509_V_ERR_… codes
 _PREFLIGHT = "sys/internal/ui/mounts/"  # This request only determines the path of the next one.
 _HEADER = re.compile(r"(?!x-vault-)[\w-]+=[ -~]*", re.ASCII | re.IGNORECASE)
-_LOGIN = re.compile(r"auth/.+/login(/[^/]+)?")
+_LOGIN = re.compile(r"auth/.+/(login(/[^/]+)?|oidc/(auth_url|callback))")
 _USER = re.compile(r"[^/]*@")  # the credentials in a URL
 
 
@@ -317,14 +317,15 @@ class Client:
         reason = "; ".join(" ".join(text.split()) for text in errors) or "no reason given"
         if status == 403 and _LOGIN.fullmatch(path):
             reason += (
-                "; no auth method is at this path, the login is locked after failures, or this address may not use it"
+                "; no auth method is at this path, the login is locked after failures, the entity is disabled, "
+                "or this address may not use it"
             )
         elif status == 403 and not self.settings.token:
             reason += "; no token was given: set BAO_TOKEN, or run holdfast login"
         elif (
             status == 403 and errors and set(errors) <= {"permission denied", "invalid token"}
         ):  # A policy denial has a different message.
-            reason += f"; this server does not know the token {_where_token_is()}"
+            reason += f"; the entity is disabled or deleted, or this server does not know the token {_where_token_is()}"
         elif "no handler for route" in reason and not path.startswith(("auth/", "sys/")):
             reason = f"{reason.rstrip('.')}; to mount an engine there: holdfast secrets enable -path={path.partition('/')[0]} kv-v2"
         return ClientError(f"{method} {path} failed with status {status}: {reason}", status, errors, answer)

@@ -18,6 +18,7 @@ from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Response, unsupported_path
 
+_MAX_MEMBER_CHARS = 40 * fields.MAX_LIST_ITEMS  # An ID has 36 characters.
 _ID = Parameter("id", help="The ID of the one to change. Without it, one is created or found by its name.")
 _SHARED = (
     _ID,
@@ -29,7 +30,7 @@ _ENTITY = (*_SHARED, Parameter("disabled", "bool", "Refuse its logins and all re
 _GROUP = (
     *_SHARED,
     Parameter("type", help="internal, or external if logins decide its entities. It cannot be changed."),
-    Parameter("member_entity_ids", "[]string", "The entities in an internal group."),
+    Parameter("member_entity_ids", "[]string", "The entities in an internal group.", longest=_MAX_MEMBER_CHARS),
     Parameter("member_group_ids", "[]string", "The groups in an internal group, whose members get its policies."),
 )
 _GROUP_ALIAS = (

@@ -22,8 +22,9 @@ class Shown:
         self._auth_mount = auth_mount
 
     def _place(self, alias: Alias) -> Json:
-        path, kind = self._auth_mount(alias.mount_accessor) or ("", "")
-        return {"name": alias.name, "mount_accessor": alias.mount_accessor, "mount_path": path, "mount_type": kind}
+        mount = self._auth_mount(alias.mount_accessor)  # An alias outlives its auth method.
+        where = {"mount_path": mount[0], "mount_type": mount[1]} if mount else {}
+        return {"name": alias.name, "mount_accessor": alias.mount_accessor, **where}
 
     def alias_summary(self, alias: Alias, owner: Principal) -> Json:
         """Return an alias for a list."""

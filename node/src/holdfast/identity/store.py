@@ -4,7 +4,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping
+import secrets
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator, Mapping
+from contextlib import nullcontext
 from typing import TypeVar
 
 import msgspec
@@ -15,32 +17,59 @@ from holdfast.identity import records
 from holdfast.identity.profile import Profile
 from holdfast.identity.records import REVISION, Alias, Entity, Group, Principal, Salted
 from holdfast.logical.response import ApiError, denied
-from holdfast.storage.batches import batches
+from holdfast.storage.batches import MAX_KEYS
 from holdfast.storage.types import ABSENT, Version
 
 P = TypeVar("P", bound=Principal)
 T = TypeVar("T")
 _CACHE_SIZE = 10_000
 _ATTEMPTS = 20
+_Writes = dict[str, bytes | None]  # None deletes the key.
+_Stamp = tuple[bytes, Version]  # The value of the revision key, and the version of one entity's record.
 
 
 class Change:
-    """The writes of one transaction."""
+    """The writes of one change of entities and groups."""
 
     def __init__(self, salted: Salted) -> None:
         self._salted = salted
-        self.writes: dict[str, bytes | None] = {}  # None deletes the key.
+        self._records: _Writes = {}
+        self._memberships: dict[bool, list[tuple[str, str, str]]] = {False: [], True: []}  # Those that end and begin.
 
     def replace(self, old: Principal | None, new: Principal | None) -> None:
         """Store, change or delete an entity or group, together with its indexes."""
         before, after = (records.entries(self._salted, one) if one else {} for one in (old, new))
-        self.writes.update({key: value for key, value in after.items() if before.get(key) != value})
+        own = new and records.record_key(new.kind(), new.id)  # Its version must change even if its value does not.
+        self._records.update({key: value for key, value in after.items() if key == own or before.get(key) != value})
         for key in before.keys() - after.keys():
-            self.writes.setdefault(key, None)  # An alias may have moved to another owner in this transaction.
+            self._records.setdefault(key, None)  # An alias may have moved to another owner in this change.
 
     def set_member(self, group_id: str, kind: str, member_id: str, *, member: bool) -> None:
         """Add an entity or group to a group, or remove it."""
-        self.writes.update(dict.fromkeys(records.membership_keys(group_id, kind, member_id), b"1" if member else None))
+        self._memberships[member].append((group_id, kind, member_id))
+
+    def size(self) -> int:
+        """Return the number of keys to write."""
+        return len(self._records) + 2 * sum(map(len, self._memberships.values()))
+
+    def transactions(self) -> Iterator[_Writes]:
+        """Yield the writes as one transaction, or as several if there are so many that they would stall every server.
+
+        Memberships end first and begin last. If a change is interrupted, nobody has more than before or after it, and
+        the same request completes it.
+        """
+        if self.size() > MAX_KEYS:
+            yield from self._batches(member=False)
+            yield self._records
+            yield from self._batches(member=True)
+        elif self.size():
+            yield next(self._batches(member=False), {}) | self._records | next(self._batches(member=True), {})
+
+    def _batches(self, *, member: bool) -> Iterator[_Writes]:
+        memberships, step = self._memberships[member], MAX_KEYS // 2
+        for start in range(0, len(memberships), step):
+            keys = (key for one in memberships[start : start + step] for key in records.membership_keys(*one))
+            yield dict.fromkeys(keys, b"1" if member else None)
 
 
 class IdentityStore:
@@ -51,7 +80,7 @@ class IdentityStore:
         self.usable = usable
         self._salted = salted
         self._lock = asyncio.Lock()
-        self._profiles: dict[str, tuple[Version, Profile]] = {}
+        self._profiles: dict[str, tuple[Version, _Stamp, Profile]] = {}
 
     def forget(self) -> None:
         """Clear the cache. Call this when the stored state has been replaced."""
@@ -70,6 +99,12 @@ class IdentityStore:
     async def named(self, kind: type[P], name: str) -> P | None:
         """Return the entity or group with this name, or None."""
         return await self._indexed(kind, records.name_key(self._salted, kind.kind(), name))
+
+    async def new(self, kind: type[P]) -> P:
+        """Return an entity or group that is not stored yet, with a generated name that no other has."""
+        while await self.named(kind, (made := kind()).name):
+            pass
+        return made
 
     async def with_alias(self, kind: type[P], alias_id: str) -> P | None:
         """Return the entity or group that has the alias with this ID, or None."""
@@ -99,7 +134,7 @@ class IdentityStore:
         with TimeSlicer() as rest:
             for group_id in await self.view.list(records.groups_key(member_id)):
                 await rest()
-                if group := await self.get(Group, group_id):  # The memberships of a deleted group go later.
+                if group := await self.get(Group, group_id):
                     found.append(group)
         return found
 
@@ -115,62 +150,94 @@ class IdentityStore:
                 waiting += new
         return list(found.values())
 
+    async def external_groups(self, entity_id: str, accessor: str) -> set[str]:
+        """Return the IDs of the groups that an entity has from its logins at one auth method."""
+        return {group.id for group in await self.direct_groups(entity_id) if group.alias_at(accessor)}
+
     async def profile(self, entity_id: str) -> Profile | None:
         """Return an entity and its groups as they are now, or None if it does not exist."""
-        for _ in range(_ATTEMPTS):
-            revision, known = await self.view.version(REVISION), self._profiles.get(entity_id)
-            if known is not None and known[0] == revision:
-                return known[1]
-            entity = await self.get(Entity, entity_id)
-            if entity is None:
-                return None
-            profile = Profile(entity, await self.all_groups(entity_id))
-            if await self.view.version(REVISION) == revision:  # Otherwise it may mix two states.
-                if len(self._profiles) >= _CACHE_SIZE:
-                    self.forget()
-                self._profiles[entity_id] = revision, profile
-                return profile
+        known = self._profiles.get(entity_id)
+        if known is not None and known[0] == await self.view.version(REVISION):
+            return known[2]
+        for attempt in range(_ATTEMPTS):
+            async with self._lock if attempt else nullcontext():  # A stream of changes must not starve a request.
+                revision, stamp = await self._stamp(entity_id)
+                if known is not None and known[1] == stamp:
+                    return self._keep(revision, stamp, known[2])
+                entity = await self.get(Entity, entity_id)
+                if entity is None:
+                    return None
+                profile = Profile(entity, await self.all_groups(entity_id))
+                if (await self._stamp(entity_id))[1] == stamp:  # Otherwise it may mix two states.
+                    return self._keep(revision, stamp, profile)
         raise ApiError(503, "entities and groups kept changing while they were being read; try again")
+
+    async def _stamp(self, entity_id: str) -> tuple[Version, _Stamp]:
+        """Return the version of the revision key, and a value that changes whenever an entity's profile may have."""
+        value, version = await self.view.get(REVISION) or (b"", ABSENT)
+        return version, (value, await self.view.version(records.record_key(Entity.kind(), entity_id)))
+
+    def _keep(self, revision: Version, stamp: _Stamp, profile: Profile) -> Profile:
+        if len(self._profiles) >= _CACHE_SIZE and profile.entity.id not in self._profiles:
+            self.forget()
+        self._profiles[profile.entity.id] = revision, stamp, profile
+        return profile
 
     async def policies(self, entity_id: str) -> list[str]:
         """Return the policies that a token has through its entity, if it has one."""
         profile = await self.profile(entity_id) if entity_id else None
         return profile.policies if profile else []
 
-    async def change(self, plan: Callable[[Change], Awaitable[T]]) -> T:
-        """Run `plan`, store its writes in one transaction, and return its result.
+    async def change(self, plan: Callable[[Change], Awaitable[T]], *, one_entity: bool = False) -> T:
+        """Run `plan`, store its writes, and return its result.
 
-        Nothing else changes in between, so `plan` can rely on all that it reads.
+        Nothing else changes in between, so `plan` can rely on all that it reads. `one_entity` promises that it affects
+        only an entity whose record it writes. The cached profiles of all others then stay valid.
         """
 
         async def attempt() -> T:
-            revision, change = await self.view.version(REVISION), Change(self._salted)
+            (value, version), change = await self.view.get(REVISION) or (b"", ABSENT), Change(self._salted)
             result = await plan(change)
-            if change.writes:
-                puts = {key: value for key, value in change.writes.items() if value is not None}
-                deletes = change.writes.keys() - puts.keys()
-                await self.view.transaction({REVISION: revision}, {**puts, REVISION: b"1"}, deletes)
+            for number, writes in enumerate(change.transactions()):
+                version = await self.view.version(REVISION) if number else version
+                if not (one_entity and value and change.size() <= MAX_KEYS):
+                    value = secrets.token_hex(8).encode()
+                puts = {key: written for key, written in writes.items() if written is not None}
+                await self.view.transaction({REVISION: version}, {**puts, REVISION: value}, writes.keys() - puts.keys())
             return result
 
         async with self._lock:
             return await repeated("the identity store", attempt)
 
+    async def remove_members(self, change: Change, group_id: str, kind: type[Principal]) -> None:
+        """Take all entities, or all member groups, out of a group."""
+        with TimeSlicer() as rest:
+            for member_id in await self.members(group_id, kind):
+                await rest()
+                change.set_member(group_id, kind.kind(), member_id, member=False)
+
     async def delete(self, kind: type[Principal], principal_id: str) -> None:
         """Delete an entity or group with its aliases and memberships, if it exists."""
 
-        async def plan(change: Change) -> bool:
-            found = await self.get(kind, principal_id)
-            change.replace(found, None)
-            for group_id in await self.view.list(records.groups_key(principal_id)) if found else ():
-                change.set_member(group_id, kind.kind(), principal_id, member=False)
-            return found is not None
+        async def plan(change: Change) -> None:
+            if found := await self.get(kind, principal_id):
+                change.replace(found, None)
+                for group_id in await self.view.list(records.groups_key(principal_id)):
+                    change.set_member(group_id, kind.kind(), principal_id, member=False)
+                for member_kind in (Entity, Group):
+                    await self.remove_members(change, principal_id, member_kind)
 
-        # A group can have more members than one transaction holds. They no longer count once it is deleted.
-        for member_kind in (Entity, Group) if await self.change(plan) else ():
-            ids = await self.members(principal_id, member_kind)
-            keys = [key for one in ids for key in records.membership_keys(principal_id, member_kind.kind(), one)]
-            for batch in batches(keys):
-                await self.view.transaction({records.record_key(kind.kind(), principal_id): ABSENT}, {}, batch)
+        await self.change(plan)
+
+    async def retire(self, accessor: str) -> None:
+        """Empty the external groups of a disabled auth method, because no login there can update them any more."""
+
+        async def plan(change: Change) -> None:
+            async for group in self.all(Group):
+                if group.alias_at(accessor):
+                    await self.remove_members(change, group.id, Entity)
+
+        await self.change(plan)
 
     async def log_in(
         self, accessor: str, name: str, metadata: Mapping[str, str] | None, groups: Collection[str]
@@ -185,16 +252,16 @@ class IdentityStore:
             old = await self.known_as(Entity, accessor, name)
             if old is not None and old.disabled:
                 raise denied()
-            entity = _with_login(old or Entity(), accessor, name, metadata)
-            if entity is not old:
-                change.replace(old, entity)
-            has = {group.id for group in await self.direct_groups(entity.id) if group.alias_at(accessor)}
+            entity = _with_login(old or await self.new(Entity), accessor, name, metadata)
+            has = await self.external_groups(entity.id, accessor) if old else set()
             wanted = set()
             with TimeSlicer() as rest:
                 for alias_name in groups:
                     await rest()
                     if group := await self.known_as(Group, accessor, alias_name):
                         wanted.add(group.id)
+            if entity is not old or has != wanted:
+                change.replace(old, entity)
             for group_id in has ^ wanted:
                 change.set_member(group_id, Entity.kind(), entity.id, member=group_id in wanted)
             return entity.id
@@ -203,7 +270,7 @@ class IdentityStore:
             return ""
         trial = Change(self._salted)  # Most logins change nothing, and need not wait for each other.
         entity_id = await plan(trial)
-        return await self.change(plan) if trial.writes else entity_id
+        return await self.change(plan, one_entity=True) if trial.size() else entity_id
 
 
 def _with_login(entity: Entity, accessor: str, name: str, metadata: Mapping[str, str] | None) -> Entity:

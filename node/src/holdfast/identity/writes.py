@@ -49,7 +49,7 @@ async def _changed(store: IdentityStore, current: P, name: str, data: Data) -> P
 
 async def entity(store: IdentityStore, change: Change, old: Entity | None, name: str, data: Data) -> Entity:
     """Create or change an entity, and return it. Raises ApiError 400."""
-    new = await _changed(store, old or Entity(), name, data)
+    new = await _changed(store, old or await store.new(Entity), name, data)
     new.disabled = fields.boolean(data, "disabled", new.disabled)
     change.replace(old, new)
     return new
@@ -57,7 +57,7 @@ async def entity(store: IdentityStore, change: Change, old: Entity | None, name:
 
 async def group(store: IdentityStore, change: Change, old: Group | None, name: str, data: Data) -> Group:
     """Create or change a group and its members, and return it. Raises ApiError 400."""
-    new = await _changed(store, old or Group(), name, data)
+    new = await _changed(store, old or await store.new(Group), name, data)
     new.type, new.modify_index = fields.string(data, "type") or new.type, new.modify_index + 1
     if new.type not in (INTERNAL, EXTERNAL):
         raise ApiError(400, f'invalid group type "{new.type}"; it must be internal or external')
@@ -118,7 +118,9 @@ async def alias(
     if kind is Entity and new == old and owner == before:
         return None
     new.last_update_time = records.now()
-    target = owner or (Entity() if kind is Entity else Group(type=EXTERNAL))
+    target = owner or await store.new(kind)
+    if owner is None and isinstance(target, Group):
+        target.type = EXTERNAL
     others = [one for one in target.aliases if one.id != new.id]
     if isinstance(target, Group):
         if target.type != EXTERNAL:
@@ -148,11 +150,13 @@ async def _set_aliases(
 ) -> None:
     """Store `owner` with these aliases.
 
-    A group loses its entities if it no longer stands for the same name in the same auth method. No later login might
-    remove them.
+    The memberships in external groups that came through a lost alias end, because no later login might remove them.
     """
-    old, new = ([(one.mount_accessor, one.name.lower()) for one in some] for some in (owner.aliases, aliases))
-    if isinstance(owner, Group) and old != new:
-        for entity_id in await store.members(owner.id, Entity):
-            change.set_member(owner.id, Entity.kind(), entity_id, member=False)
+    old, new = ({(one.mount_accessor, one.name.lower()) for one in some} for some in (owner.aliases, aliases))
+    for accessor, _ in old - new:
+        if isinstance(owner, Group):
+            await store.remove_members(change, owner.id, Entity)
+        else:
+            for group_id in await store.external_groups(owner.id, accessor):
+                change.set_member(group_id, Entity.kind(), owner.id, member=False)
     change.replace(stored, replace(owner, aliases=aliases))

@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import asyncio
 import json
+import tracemalloc
+import uuid
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +14,11 @@ import pytest
 
 from holdfast.audit.registry import DEVICES
 from holdfast.audit.types import AuditSettings, DeviceConfig
-from holdfast.identity.records import PREFIX
+from holdfast.identity.records import PREFIX, Entity
+from holdfast.storage.batches import MAX_KEYS
+from holdfast.storage.inmem import InmemStorage
+from holdfast.storage.types import Unavailable
+from tests.stores import Slow
 
 READ_ALL = 'path "kv/*" { capabilities = ["read"] }'
 OWN_FOLDER = 'path "kv/{{%s}}/*" { capabilities = ["create", "read", "update"] }'
@@ -65,6 +71,15 @@ class Site:
             await self.post(f"identity/entity/id/{auth['entity_id']}", **entity)
         return auth["client_token"], auth["entity_id"]
 
+    async def external(self, name: str, entity_alias: str) -> str:
+        """Make a user a member of a new external group that may read everything, and return the ID of its alias."""
+        group = await self.post("identity/group", name=name, type="external", policies=["reader"])
+        alias = await self.post(
+            "identity/group-alias", name=name, mount_accessor=self.accessor, canonical_id=group["id"]
+        )
+        await self.node.core.unsealed().identities.log_in(self.accessor, entity_alias, None, [name])
+        return str(alias["id"])
+
     async def reads(self, token: str) -> list[str]:
         """Return the folders in which a token can read."""
         found = {one: await self.node.call("GET", f"kv/{one}/a", token=token) for one in ("ann", "bob", "ann/inner")}
@@ -75,9 +90,15 @@ class Site:
 ANN, EVERYTHING = ["ann", "ann/inner"], ["ann", "bob", "ann/inner"]
 
 
+@pytest.fixture(params=[InmemStorage, Slow])
+def backend(request: pytest.FixtureRequest) -> Any:
+    """Run each test also on a storage backend that suspends at every call, as PostgreSQL does."""
+    return request.param
+
+
 @pytest.fixture
-async def site(leader: Any) -> Site:
-    return await Site(leader).build()
+async def site(dev: Any) -> Site:
+    return await Site(dev).build()
 
 
 @pytest.mark.parametrize(
@@ -215,7 +236,7 @@ async def test_a_disabled_entity_can_neither_log_in_nor_use_its_tokens(site: Sit
     await site.post(f"identity/entity/id/{entity}", disabled=True)
     assert (await site.reads(token), (await site.log_in("ann"))[0]) == ([], 403)
     for method, path in (("GET", "auth/token/lookup-self"), ("GET", "sys/internal/ui/mounts/kv")):
-        assert (await site.node.call(method, path, token=token))[0] == 403
+        assert await site.node.call(method, path, token=token) == (403, {"errors": ["permission denied"]})
     assert (await site.post("sys/capabilities", token=token, path="kv/ann/a"))["capabilities"] == ["deny"]
     await site.post(f"identity/entity/id/{entity}", disabled=False)
     assert (await site.reads(token), (await site.log_in("ann"))[0]) == (EVERYTHING, 200)
@@ -283,13 +304,15 @@ async def test_a_login_sets_only_the_external_groups_of_its_own_auth_method(site
         assert set((await site.get(f"identity/entity/id/{entity}"))["group_ids"]) == groups
 
 
-async def test_nothing_is_stored_until_the_upgrade_is_finished(site: Site) -> None:
+async def test_nothing_is_stored_until_the_upgrade_is_finished(cluster: Any) -> None:
+    site = await Site(cluster).build()
     site.node.cluster.format = 3
     for path in ("entity", "entity/name/a", "group", "entity-alias", "group-alias"):
         assert "finish-upgrade" in await site.refusal(f"identity/{path}", name="a", mount_accessor=site.accessor)
     for kind in ("jwt", "oidc", "kubernetes"):
         assert "finish-upgrade" in await site.refusal(f"sys/auth/{kind}", type=kind)
-    await site.policy("own", READ_ALL)
+    assert "finish-upgrade" in (await site.policy("own", OWN_FOLDER % "identity.entity.id"))["warnings"][0]
+    assert await site.policy("own", READ_ALL) == ""
     token, entity = await site.user("ann")
     assert (entity, await site.node.stored(PREFIX)) == ("", {})
     site.node.cluster.format = 4
@@ -315,3 +338,148 @@ async def test_audit_entries_name_the_entity_and_its_policies(new_node: Any, tmp
         assert (auth["entity_id"], auth["identity_policies"]) == (entity, ["reader"])
         assert (auth["token_policies"], auth["policies"]) == (["default", "own"], ["default", "own", "reader"])
     assert request["request"]["client_id"] == entity
+
+
+async def test_two_entities_never_get_the_same_generated_name(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A name has 32 bits of the ID, so a collision is likely among 100,000 entities."""
+    random = uuid.uuid4
+    monkeypatch.setattr(uuid, "uuid4", lambda: f"{random().int % 8:08}{str(random())[8:]}")
+    for number in range(2):
+        await site.user(f"user{number}")
+        await site.user(f"other{number}")
+        await site.post("identity/entity")
+        await site.post("identity/entity-alias", name=f"later{number}", mount_accessor=site.accessor)
+    assert len(set((await site.get("identity/entity/name", "LIST"))["keys"])) == 8
+
+
+async def test_a_rule_without_capabilities_still_denies_if_its_value_has_a_slash(site: Site) -> None:
+    await site.policy("own", READ_ALL + '\npath "kv/{{identity.entity.metadata.closed}}/*" { capabilities = [] }')
+    assert await site.reads((await site.user("ann", metadata={"closed": "ann/inner"}))[0]) == ["ann", "bob"]
+
+
+async def test_a_rule_for_a_name_with_a_slash_ignores_case(site: Site) -> None:
+    await site.post("identity/group", name="acme/admins")
+    rules = {"*": "read", "acme/admins": "deny"}
+    text = "\n".join(
+        f'path "identity/group/name/{path}" {{ capabilities = ["{what}"] }}' for path, what in rules.items()
+    )
+    token = await site.node.token_with(text)
+    for name, status in (("acme/admins", 403), ("ACME/admins", 403), ("acme/ADMINS", 403), ("acme/other", 404)):
+        assert (await site.node.call("GET", f"identity/group/name/{name}", token=token))[0] == status, name
+
+
+async def test_external_groups_survive_a_move_of_their_auth_method_but_not_its_removal(site: Site) -> None:
+    _, entity = await site.user("ann")
+    await site.post("auth/token/roles/ci", allowed_entity_aliases=["ann"], allowed_policies=["own"])
+    other = (await site.get("sys/auth"))["token/"]["accessor"]
+    await site.post("identity/entity-alias", name="ann", mount_accessor=other, canonical_id=entity)
+    token = (await site.post("auth/token/create/ci", entity_alias="ann"))["client_token"]
+    alias = await site.external("staff", "ann")
+    await site.post("sys/remount", **{"from": "auth/approle", "to": "auth/moved"})
+    assert (await site.get(f"identity/group-alias/id/{alias}"))["mount_path"] == "auth/moved/"
+    assert await site.reads(token) == EVERYTHING
+    await site.node.done("DELETE", "sys/auth/moved")
+    assert await site.reads(token) == []
+
+
+@pytest.mark.parametrize("how", ["deleted", "renamed", "moved"])
+async def test_an_entity_loses_its_external_groups_with_its_alias(site: Site, how: str) -> None:
+    token, entity = await site.user("ann")
+    await site.external("staff", "ann")
+    path = f"identity/entity-alias/id/{(await site.get(f'identity/entity/id/{entity}'))['aliases'][0]['id']}"
+    await site.post(path, custom_metadata={"a": "b"})
+    assert await site.reads(token) == EVERYTHING
+    change = {"name": "bob"} if how == "renamed" else {"canonical_id": (await site.post("identity/entity"))["id"]}
+    await site.node.done("DELETE" if how == "deleted" else "POST", path, change)
+    assert await site.reads(token) == []
+
+
+async def test_a_login_that_races_a_deletion_leaves_nothing_of_the_old_entity(site: Site) -> None:
+    await site.user("ann")
+    await site.external("staff", "ann")
+    store = site.node.core.unsealed().identities
+    for delay in range(12):
+        entity = await store.log_in(site.accessor, "ann", None, [])
+
+        async def later(steps: int) -> None:
+            for _ in range(steps * 4):
+                await asyncio.sleep(0)
+            await store.log_in(site.accessor, "ann", {"step": str(steps)}, ["staff"])
+
+        await asyncio.gather(later(delay), site.node.done("DELETE", f"identity/entity/id/{entity}"))
+        assert not [key for key in await site.node.stored(PREFIX) if entity in key]
+
+
+async def test_a_steady_stream_of_changes_refuses_no_request(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    token, entity = await site.user("ann", policies=["reader"])
+    listing = site.node.storage.list
+
+    async def slow(*args: Any) -> Any:
+        await asyncio.sleep(0.005)  # A database never answers a list from its cache.
+        return await listing(*args)
+
+    monkeypatch.setattr(site.node.storage, "list", slow)
+
+    async def write() -> None:
+        while True:
+            await site.post(f"identity/entity/id/{entity}")
+            await asyncio.sleep(0)
+
+    writers = [asyncio.create_task(write()) for _ in range(4)]
+    try:
+        assert await site.reads(token) == EVERYTHING
+    finally:
+        for writer in writers:
+            writer.cancel()
+
+
+async def test_a_login_leaves_the_cache_of_other_entities_valid(site: Site) -> None:
+    (token, ann), store = await site.user("ann"), site.node.core.unsealed().identities
+    await site.external("staff", "bob")
+    before = await store.profile(ann)
+    await site.user("new")
+    assert await store.profile(ann) is before
+    for groups, readable in ((["staff"], EVERYTHING), ([], [])):
+        await store.log_in(site.accessor, "ann", None, groups)
+        assert await site.reads(token) == readable
+
+
+async def test_entities_share_the_rules_that_have_no_template(cluster: Any) -> None:
+    site = await Site(cluster).build()
+    await site.policy("own", "\n".join(f'path "kv/{number}" {{ capabilities = ["read"] }}' for number in range(2000)))
+    tokens = [(await site.user(f"user{number}", policies=["missing"]))[0] for number in range(21)]
+    await site.reads(tokens.pop())
+    tracemalloc.start()
+    try:
+        for token in tokens:
+            await site.reads(token)
+        assert tracemalloc.get_traced_memory()[0] / len(tokens) < 20_000
+    finally:
+        tracemalloc.stop()
+
+
+async def test_a_large_group_changes_in_small_transactions(cluster: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    site, store = await Site(cluster).build(), cluster.core.unsealed().identities
+    entities = [Entity() for _ in range(10_000)]
+
+    async def fill(change: Any) -> None:
+        for entity in entities:
+            change.replace(None, entity)
+
+    await store.change(fill)
+    commit, sizes, failing = cluster.storage.transaction, [], 0
+
+    async def noted(checks: Any, puts: Any, deletes: Any = ()) -> Any:
+        sizes.append(len(puts) + len(deletes))
+        if len(sizes) == failing:
+            raise Unavailable("the storage is away")
+        return await commit(checks, puts, deletes)
+
+    monkeypatch.setattr(cluster.storage, "transaction", noted)
+    path, ids = "identity/group/name/all", sorted(entity.id for entity in entities)
+    await site.post(path, member_entity_ids=",".join(ids))
+    assert (await site.get(path))["member_entity_ids"] == ids
+    failing = len(sizes) + 3
+    assert [(await cluster.call("DELETE", path))[0] for _ in range(2)] == [503, 204]
+    assert not [key for key in await cluster.stored(PREFIX) if "group" in key or "members" in key]
+    assert max(sizes) < MAX_KEYS + 10

@@ -172,9 +172,11 @@ class UnsealedState:
             )
 
     async def _retire(self, entry: MountEntry) -> None:
-        """Revoke the login and wrapping tokens that a disabled mount issued, and delete its lockouts."""
+        """Revoke the login and wrapping tokens that a disabled mount issued, and end its lockouts and memberships."""
         await self.tokens.revocations.revoke_issued_by(entry.prefix, entry.accessor)
         await self.logins.locked.retire(entry)
+        if entry.table == "auth":
+            await self.identities.retire(entry.accessor)
 
     def _token_paths(self, mount: Mount) -> TokenPaths:
         return TokenPaths(

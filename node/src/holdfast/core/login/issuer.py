@@ -85,7 +85,8 @@ class TokenIssuer:
         who = answer.who
         entry, warnings = _token_for(who, mount, request.path)
         if who.alias:
-            entry.entity_id = await self._identities.log_in(mount.entry.accessor, who.alias, who.metadata, who.groups)
+            metadata = who.metadata if who.alias_metadata is None else who.alias_metadata
+            entry.entity_id = await self._identities.log_in(mount.entry.accessor, who.alias, metadata, who.groups)
         identity_policies = await self._identities.policies(entry.entity_id)
         token = "s." + random_text()
         below = mount.entry.data

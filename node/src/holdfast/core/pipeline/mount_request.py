@@ -53,6 +53,7 @@ def normalize_for_acl(acl: Acl, path: str, mount: Mount | None, mount_route: Mou
     Otherwise a request for "role/ADMIN" would bypass a rule that denies "role/admin".
     """
     segment = mount_route.caseless_segment() if mount_route is not None else None
-    if mount is None or segment is None:
+    if mount is None or mount_route is None or segment is None:
         return acl, path
-    return acl.without_case(path, mount.entry.prefix.count("/") + segment)
+    rest = mount_route.path.split("/")[segment].startswith("*")  # Such a name may contain slashes.
+    return acl.without_case(path, mount.entry.prefix.count("/") + segment, rest=rest)

@@ -416,7 +416,7 @@ class Pipeline:
         if acl is None:
             if client.spent:
                 await state.tokens.revoke(client.salted)
-            raise denied(by_policy=True)
+            raise await state.access.denial(client.entry)
         request.client, request.acl = client, acl
         return client
 
@@ -445,7 +445,7 @@ class Pipeline:
         if known is None:
             raise denied()
         if await self._permits(state, request, route, known) is None:
-            raise denied(by_policy=True)
+            raise await state.access.denial(known.entry)
         if known.entry.num_uses:  # Each standby would allow the full number of uses again.
             raise ApiError(
                 400, "a standby cannot count the uses of this token (num_uses): use a token without a use limit"

@@ -11,6 +11,7 @@ from holdfast.core.policy import templates
 from holdfast.core.policy.acl import Acl
 from holdfast.core.policy.store import PolicyStore
 from holdfast.identity.store import IdentityStore
+from holdfast.logical.response import ApiError, denied
 
 _MAX_ACLS_PER_ENTITY = 16
 
@@ -38,5 +39,9 @@ class Access:
             if len(profile.derived) >= _MAX_ACLS_PER_ENTITY:
                 profile.derived.clear()
             own = [templates.expanded(rule, profile.values, self._paths) for rule in shared.templated]
-            profile.derived[shared] = Acl([shared.rules, [rule for rule in own if rule]], self._paths)
+            profile.derived[shared] = shared.with_rules([rule for rule in own if rule])
         return profile.derived[shared], profile.policies
+
+    async def denial(self, token: TokenEntry) -> ApiError:
+        """Return the 403 for a refused request. A token of a disabled or deleted entity counts as an unknown one."""
+        return denied(by_policy=not token.entity_id or (await self.of(token))[0] is not None)

@@ -5,8 +5,10 @@ policies, Mounts).
 
 from __future__ import annotations
 
+import copy
 import math
 import time
+from collections import ChainMap
 from collections.abc import Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
@@ -110,13 +112,12 @@ class Acl:
     def __init__(self, policies: Iterable[list[Rule]], paths: Paths, *, root: bool = False) -> None:
         self.root = root
         self._paths = paths
-        self._exact: dict[str, Permission] = {}
-        self._prefix: dict[str, Permission] = {}
-        self._segments: dict[tuple[str, bool], Permission] = {}
-        self._caseless: dict[int, Acl] = {}
+        self._exact: MutableMapping[str, Permission] = {}
+        self._prefix: MutableMapping[str, Permission] = {}
+        self._segments: MutableMapping[tuple[str, bool], Permission] = {}
+        self._caseless: dict[tuple[int, bool], Acl] = {}
         self.since, self.until = -math.inf, math.inf
         now = time.time()
-        self.rules: list[Rule] = []
         self.templated: list[Rule] = []
         for rules in policies:
             for rule in rules:
@@ -124,10 +125,24 @@ class Acl:
                     self.since = max(self.since, rule.expires)
                     continue
                 self.until = min(self.until, rule.expires)
-                (self.templated if rule.templated else self.rules).append(rule)
-        for rule in self.rules:
-            self._add(rule)
+                if rule.templated:
+                    self.templated.append(rule)
+                else:
+                    self._add(rule)
         self._lengths = sorted({len(prefix) for prefix in self._prefix}, reverse=True)
+
+    def with_rules(self, rules: Sequence[Rule]) -> Acl:
+        """Return an ACL that has `rules` too. It shares this one's rules, because there may be one for each entity."""
+        own = copy.copy(self)
+        own._caseless = {}
+        if any(rule.segments for rule in rules):
+            own._segments = ChainMap({}, self._segments)
+        if lengths := {len(rule.path) for rule in rules if rule.prefix and not rule.segments}:
+            own._prefix, own._lengths = ChainMap({}, self._prefix), sorted({*lengths, *self._lengths}, reverse=True)
+        own._exact = ChainMap({}, self._exact)
+        for rule in rules:
+            own._add(rule)
+        return own
 
     def _add(self, rule: Rule) -> None:
         if rule.segments:
@@ -139,17 +154,20 @@ class Acl:
         known = table.get(rule.path)
         table[rule.path] = known.merged(rule.permission) if known else rule.permission
 
-    def without_case(self, path: str, segment: int) -> tuple[Acl, str]:
-        """Return this ACL and `path`, both with the path segment at index `segment` converted to lower case."""
-        if segment not in self._caseless:
+    def without_case(self, path: str, segment: int, *, rest: bool = False) -> tuple[Acl, str]:
+        """Return this ACL and `path`, both with the path segment at index `segment` converted to lower case.
+
+        With `rest`, all following segments are converted too.
+        """
+        if (segment, rest) not in self._caseless:
             rules = [
                 *(Rule(text, False, False, permission) for text, permission in self._exact.items()),
                 *(Rule(text, True, False, permission) for text, permission in self._prefix.items()),
                 *(Rule(text, prefix, True, permission) for (text, prefix), permission in self._segments.items()),
             ]
-            lowered = [replace(rule, path=_lowered(rule.path, segment)) for rule in rules]
-            self._caseless[segment] = self if lowered == rules else Acl([lowered], self._paths)
-        return self._caseless[segment], _lowered(path, segment)
+            lowered = [replace(rule, path=_lowered(rule.path, segment, rest)) for rule in rules]
+            self._caseless[segment, rest] = self if lowered == rules else Acl([lowered], self._paths)
+        return self._caseless[segment, rest], _lowered(path, segment, rest)
 
     def find(self, path: str, *, listing: bool = False) -> Permission | None:
         """Return the permission of the rule that best matches the canonical `path`, or None.
@@ -272,8 +290,8 @@ class Acl:
         )
 
 
-def _lowered(path: str, segment: int) -> str:
-    parts = path.split("/", segment + 1)
+def _lowered(path: str, segment: int, rest: bool) -> str:
+    parts = path.split("/", segment if rest else segment + 1)
     return "/".join(part.lower() if at == segment else part for at, part in enumerate(parts))
 
 

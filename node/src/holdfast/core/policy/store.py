@@ -20,7 +20,7 @@ from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Acl, Rule
 from holdfast.core.policy.hcl import PolicySyntaxError, decode
 from holdfast.core.policy.parser import parse_policy, read_policy
-from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
+from holdfast.core.upgrade_guard import IDENTITY_FORMAT, SAFEGUARDS_FORMAT, require_format
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.logical.response import ApiError
 from holdfast.storage.space_freeing import frees_space
@@ -230,6 +230,11 @@ class PolicyStore:
             raise ApiError(400, f"failed to parse policy: {error}") from None
         if any(rule.permission.least_wrap or rule.permission.most_wrap for rule in rules):
             require_format(self._cluster, SAFEGUARDS_FORMAT, "a policy that asks for response wrapping")
+        if any(rule.templated for rule in rules) and self._cluster and self._cluster.format < IDENTITY_FORMAT:
+            warnings.append(
+                "rules with identity templates neither grant nor deny until the upgrade is finished: when every server "
+                "runs the new version, run 'holdfast operator raft finish-upgrade'"
+            )
         async with self._queues.turn(name):
             for _ in range(_ATTEMPTS):
                 item = await self._barrier.get(PREFIX + name)
@@ -299,6 +304,8 @@ class PolicyStore:
                 break
         else:
             raise ApiError(503, "the policies of the token kept changing while they were being read; try again")
+        if known is not None and known[0] == versions and known[1].since <= time.time() < known[1].until:
+            return known[1]  # The second look has confirmed the absent policies.
         # An unreadable policy might contain deny rules, so deny everything, regardless of the other policies.
         readable = [policy.rules for policy in compiled if policy.rules is not None]
         acl = Acl(readable, self._paths) if len(readable) == len(compiled) else _DENY_ALL_ACL

@@ -35,7 +35,7 @@ def expanded(rule: Rule, values: Mapping[str, str], paths: Paths) -> Rule | None
     """
     if any(name not in values for name in _TEMPLATE.findall(rule.path)):
         return None
-    if is_unsafe(rule, values) and "deny" not in rule.permission.capabilities:
+    if is_unsafe(rule, values) and rule.permission.capabilities - {"deny"}:
         return None
     path = _TEMPLATE.sub(lambda found: values[found[1]], rule.path)
     return replace(rule, path=paths.canonical(path, final_slash=rule.prefix), templated=False)
