@@ -91,6 +91,7 @@ class FakeProvider(Fake):
         self.user_info: dict[str, Any] = {"sub": "ann", "groups": ["staff"]}
         self.discovery: dict[str, Any] = {}
         self.secret_in_body = False
+        self.unusable_keys = [{"kty": "oct", "k": "AAAA"}, {"kty": "RSA"}]
         self._codes: dict[str, tuple[dict[str, str], str]] = {}
 
     def claims(self, **changed: Any) -> dict[str, Any]:
@@ -112,7 +113,7 @@ class FakeProvider(Fake):
         if path == "/userinfo":
             return (200, self.user_info) if authorization == "Bearer planted-access-token" else (401, {})
         if path == "/jwks":
-            return 200, {"keys": [{"kty": "oct", "k": "AAAA"}, {"kty": "RSA"}, self.key.jwk]}
+            return 200, {"keys": [*self.unusable_keys, self.key.jwk]}
         endpoints = {f"{name}_endpoint": f"{self.url}/{name}" for name in ("authorization", "token", "userinfo")}
         return 200, {"issuer": self.url, "jwks_uri": f"{self.url}/jwks", **endpoints, **self.discovery}
 
@@ -124,7 +125,7 @@ class FakeProvider(Fake):
         challenge = encoded(hashlib.sha256(form["code_verifier"].encode()).digest())
         if (query.get("code_challenge"), query.get("redirect_uri")) != (challenge, form["redirect_uri"]):
             return 400, {"error": "invalid_grant"}
-        return 200, {"id_token": token, "access_token": "planted-access-token"}
+        return 200, {"id_token": token, "access_token": "planted-access-token", "token_type": "Bearer"}
 
 
 class FakeKubernetes(Fake):
@@ -137,7 +138,10 @@ class FakeKubernetes(Fake):
         self.knows_audiences = True
 
     def token(self, user: str = "system:serviceaccount:shop:web", audience: str = CLIENT) -> str:
-        token = self.key.sign({"iss": "kubernetes.test", "sub": user, "aud": [audience]})
+        namespace, name = user.split(":")[-2:]
+        account = {"namespace": namespace, "serviceaccount": {"name": name, "uid": "uid-1"}}
+        issued = {"iss": "kubernetes.test", "iat": int(time.time()), "exp": int(time.time()) + 3600}
+        token = self.key.sign({**issued, "sub": user, "aud": [audience], "kubernetes.io": account})
         self.accounts[token] = user, audience
         return token
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import signatures
@@ -39,7 +40,7 @@ CONFIG = Schema(
 ROLE = Schema(
     Field(Parameter(_NAMES, "[]string", "The service accounts that may log in, as patterns with *.")),
     Field(Parameter(_NAMESPACES, "[]string", "Their namespaces, as patterns with *.")),
-    Field(Parameter("audience", help="The audience that a token must be valid for.")),
+    Field(Parameter("audience", help="The audience that a token must be valid for."), sparse=True),
     Field(
         Parameter("alias_name_source", help="serviceaccount_uid, or serviceaccount_name for NAMESPACE/NAME."),
         choices=("serviceaccount_uid", "serviceaccount_name"),
@@ -160,16 +161,14 @@ class Kubernetes(RoleMethod):
             if not any(globs.matches(value, pattern.split("*")) for pattern in role[key] or ()):
                 raise _refused(f"{label} not authorized")
         metadata = {
-            "role": name,
             "service_account_name": account,
             "service_account_namespace": namespace,
             "service_account_secret_name": str(claims.get("kubernetes.io/serviceaccount/secret.name") or ""),
             "service_account_uid": uid,
         }
         alias = f"{namespace}/{account}" if role["alias_name_source"] == "serviceaccount_name" else uid
-        return LoginResponse(
-            who=SETTINGS.authentication(role, request.address, f"{namespace}-{account}", metadata, alias)
-        )
+        who = SETTINGS.authentication(role, request.address, f"{namespace}-{account}", metadata | {"role": name}, alias)
+        return LoginResponse(who=replace(who, alias_metadata=metadata))
 
     routes = Routes(
         *shared_routes(CONFIG, ROLE),

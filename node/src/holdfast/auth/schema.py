@@ -22,12 +22,14 @@ class Field:
     - `choices`: the only values that are accepted, if there are any. The first is the default.
     - `unsupported`: why the field must stay empty, or "". It is accepted empty, so that declarative tools settle.
     - `secret`: whether reads leave it out.
+    - `sparse`: whether reads leave it out while it is empty.
     """
 
     parameter: Parameter
     choices: tuple[str, ...] = ()
     unsupported: str = ""
     secret: bool = False
+    sparse: bool = False
     key: str = ""
     default: Any = None
 
@@ -92,5 +94,5 @@ class Schema:
             if row.parameter.kind == "duration"
             else record.get(row.stored, row.empty()) or (row.choices[0] if row.choices else _EMPTY[row.parameter.kind])
             for row in self._rows
-            if not row.secret
+            if not row.secret and (record.get(row.stored) or not row.sparse)
         }

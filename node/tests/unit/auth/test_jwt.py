@@ -91,7 +91,9 @@ async def test_the_claims_of_a_token_are_checked(node: Any, provider: FakeProvid
         ({"exp": float("nan")}, "not a time"),
         ({"exp": 10**400}, "not a time"),
         ({"sub": None}, 'claim "sub"'),
-        ({"sub": "\ud800"}, "printable"),
+        ({"sub": "\ud800"}, "valid Unicode"),
+        ({"sub": "ann\n"}, "control characters"),
+        ({"sub": "Ann\u00a0Lee\u3000\u200c"}, ""),  # Spaces and joiners that are common in names.
     ]
     for changed, refusal in cases:
         expect(await log_in(node, provider.token(**changed)), refusal)
@@ -376,8 +378,10 @@ async def test_the_audit_log_has_no_secret_of_a_login(node: Any, provider: FakeP
     log = tmp_path / "audit.log"
     await node.done("PUT", "sys/audit/main", {"type": "file", "options": {"file_path": str(log)}})
     await node.done("POST", CONFIG, settings(provider))
+    signed = provider.token()
+    expect(await log_in(node, signed), "")
     query = provider.sign_in(await begin(node, client_nonce="planted-nonce")) | {"client_nonce": "planted-nonce"}
     token = (await finish(node, query))[1]["auth"]["client_token"]
     text = log.read_text()
-    assert not [secret for secret in (*query.values(), token, "planted") if secret in text]
+    assert not [secret for secret in (*query.values(), token, signed, "planted") if secret in text]
     assert (await node.done("PUT", "sys/audit-hash/main", {"input": query["code"]}))["hash"] in text

@@ -7,6 +7,7 @@ Functions raise InvalidToken. A message may name a claim, but never quotes a val
 from __future__ import annotations
 
 import math
+import re
 from typing import Any, NamedTuple
 
 from holdfast.auth.records import Record, seconds
@@ -16,6 +17,8 @@ from holdfast.logical.numbers import Number
 
 Claims = dict[str, Any]
 _DEFAULT_LEEWAYS = {"clock_skew_leeway": 60, "expiration_leeway": 150, "not_before_leeway": 150}
+_CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+_SURROGATE = re.compile(r"[\ud800-\udfff]")  # JSON can have one, but UTF-8 cannot.
 
 
 class Identity(NamedTuple):
@@ -125,15 +128,17 @@ def identity(claims: Claims, role: Record) -> Identity:
     metadata = {}
     for source, target in (role["claim_mappings"] or {}).items():
         value = claim(claims, source)
-        if isinstance(value, list | dict):
+        if isinstance(value, str):
+            metadata[target] = value
+        elif value is not None:
             raise InvalidToken(f'error converting claim "{source}" to string')
-        if value is not None:
-            metadata[target] = str(value).lower() if isinstance(value, bool) else str(value)
     groups = claim(claims, role["groups_claim"]) if role["groups_claim"] else []
     if groups is None:
         raise InvalidToken(f'"{role["groups_claim"]}" claim not found in token')
     if not all(isinstance(group, str) for group in _listed(groups)):
         raise InvalidToken(f'"{role["groups_claim"]}" claim must be a list of strings')
-    if not all(text.isprintable() for text in (name, *metadata.values(), *_listed(groups))):
-        raise InvalidToken("the claims for the name, the metadata and the groups must be printable text")
+    if any(map(_SURROGATE.search, (name, *metadata.values(), *_listed(groups)))):
+        raise InvalidToken("the claims for the name, the metadata and the groups must be valid Unicode")
+    if _CONTROL.search(name):
+        raise InvalidToken(f'claim "{role["user_claim"]}" must have no control characters')
     return Identity(name, metadata, tuple(filter(None, _listed(groups))))

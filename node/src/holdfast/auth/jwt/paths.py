@@ -124,8 +124,8 @@ class Jwt(RoleMethod):
             # Clients expect an empty address here, as from OpenBao.
             return Response({"auth_url": ""}, warnings=["redirect_uri is not among the role's allowed_redirect_uris"])
         query = {
-            "response_type": "code",
             "client_id": provider.config["oidc_client_id"],
+            "response_type": "code",
             "redirect_uri": login.redirect_uri,
             "scope": " ".join(dict.fromkeys(["openid", *(role["oidc_scopes"] or ())])),
             "state": self._pending.add(login),

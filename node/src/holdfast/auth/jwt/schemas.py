@@ -25,7 +25,7 @@ CONFIG = Schema(
     Field(Parameter("jwt_supported_algs", "[]string", "The accepted algorithms. OIDC roles default to RS256.")),
     Field(Parameter("bound_issuer", help="The iss claim that tokens must have.")),
     Field(Parameter("default_role", help="The role for a login that names none.")),
-    Field(Parameter("oidc_response_mode", help="Only query is supported.")),
+    Field(Parameter("oidc_response_mode", help="query or form_post. It has no effect on the code flow.")),
     Field(Parameter("oidc_response_types", "[]string", "Only code is supported.")),
     Field(Parameter("namespace_in_state", "bool", "Stored, but has no effect."), default=True),
     Field(Parameter("provider_config", "map", "Not supported."), unsupported=_OPENBAO),
@@ -79,9 +79,12 @@ def config_problem(config: Record) -> str:
             f"invalid jwt_supported_algs: choose from {', '.join(ALGORITHMS)}",
         ),
         (
-            config.get("oidc_response_mode") not in (None, "", "query")
-            or set(config.get("oidc_response_types") or ()) - {"code"},
-            "only the code flow is supported: leave oidc_response_mode and oidc_response_types out",
+            config.get("oidc_response_mode") not in (None, "", "query", "form_post"),
+            "invalid oidc_response_mode: it must be query or form_post",
+        ),
+        (
+            set(config.get("oidc_response_types") or ()) - {"code"},
+            "only the code flow is supported: leave oidc_response_types out",
         ),
     )
     return CONFIG.problem(config) or next((message for applies, message in cases if applies), "")
