@@ -31,7 +31,7 @@ ANYWHERE = (
     "v1/test_approle.py",
     "v1/test_integration.py",
     "v1/test_system_backend.py",
-    *(f"api/auth_methods/test_{name}.py" for name in ("approle", "token")),
+    *(f"api/auth_methods/test_{name}.py" for name in ("approle", "jwt", "kubernetes", "oidc", "token")),
     *(f"api/secrets_engines/test_{name}.py" for name in ("identity", "kv_v1", "kv_v2")),
     *(f"api/system_backend/test_{name}.py" for name in ("audit", "auth", "mount", "policies", "policy", "wrapping")),
 )

@@ -62,7 +62,10 @@ SEQUENCES = "tests/playbooks/test_sequences.py"
 BUILDER = "ansible-builder==3.2.0"
 COLLECTIONS = "ansible==12.3.0"  # Includes awx.awx 24.6.1 and community.hashi_vault 7.1.0.
 OPENTOFU = ("opentofu=1.11.5", "terraform-provider-vault=5.9.0")
-HVAC_TESTS = ("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests")  # Required by hvac 2.4.0.
+HVAC_TESTS = (  # Required by the tests of hvac 2.4.0. Its mock of an OpenID provider needs the second line.
+    *("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests"),
+    *("flask==3.1.3", "werkzeug==3.1.9", "flask-sqlalchemy==3.1.1", "sqlalchemy==2.1.3", "authlib==1.6.9", "jwcrypto==1.5.6"),
+)
 
 
 def run(*command: str | pathlib.Path, directory: pathlib.Path = ROOT, **environment: str) -> bool:

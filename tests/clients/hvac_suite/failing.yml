@@ -45,3 +45,9 @@ there are no identity tokens:
   - TestIdentity.test_read_tokens_backend_configuration_1_issuer_set
   - TestIdentity.test_read_well_known_configurations_0_issuer_set
   - TestIdentity.test_rotate_named_key_0_lower_ttl_than_at_create_time
+  - TestJWT.test_configure_0_configure_using_vault_identity_OIDC
+  - TestJWT.test_jwt_login_0_success
+  - TestJWT.test_read_config_0_configure_using_vault_identity_OIDC
+  - TestOIDC.test_configure_0_configure_using_vault_identity_OIDC
+  - TestOIDC.test_oidc_authorization_url_request_0_success
+  - TestOIDC.test_read_config_0_configure_using_vault_identity_OIDC
