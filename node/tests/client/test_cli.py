@@ -98,7 +98,8 @@ def test_bao_commands_and_flags_from_runbooks(cli: Any, tmp_path: Path) -> None:
     assert peer.returncode == 2, "1 would be a wrong option"
     old = cli("secrets", "list", VAULT_TOKEN="s.of-an-earlier-cluster")
     assert old.stderr.endswith(
-        "the entity is disabled or deleted, or this server does not know the token in VAULT_TOKEN: unset VAULT_TOKEN, or set another\n"
+        "the entity is disabled or deleted, or this server does not know the token in VAULT_TOKEN: "
+        "unset VAULT_TOKEN, or set another\n"
     )
     (tmp_path / ".vault-token").write_text("s.old")
     kept = cli("secrets", "list", HOME=str(tmp_path))

@@ -9,9 +9,10 @@ from __future__ import annotations
 from typing import Final
 
 from holdfast.auth.token.records import ROLE_PREFIX
+from holdfast.barrier.barrier import Barrier
 from holdfast.identity import records as identity
 from holdfast.logical.response import ApiError
-from holdfast.storage.types import RaftMembership
+from holdfast.storage.types import ABSENT, RaftMembership
 
 KEY_ROTATION_FORMAT: Final = 3  # The first format in which running servers pick up a new data key, root key or seal.
 SAFEGUARDS_FORMAT: Final = (
@@ -35,6 +36,17 @@ def later_prefixes(cluster: RaftMembership | None) -> tuple[str, ...]:
     if cluster is None:
         return ()
     return tuple(prefix for since, prefixes in _PREFIXES.items() if cluster.format < since for prefix in prefixes)
+
+
+async def logins_get_entities(cluster: RaftMembership | None, barrier: Barrier) -> bool:
+    """Return whether a login may get an entity, which makes its token unreadable for earlier versions.
+
+    Without Raft, no step finishes an upgrade. Data from an earlier version then waits until an operator uses identity.
+    """
+    if cluster is not None:
+        return cluster.format >= IDENTITY_FORMAT
+    signs = FORMAT_MARKERS[IDENTITY_FORMAT], identity.PREFIX + identity.REVISION
+    return any([await barrier.version(key) != ABSENT for key in signs])
 
 
 def require_format(cluster: RaftMembership | None, wanted: int, what: str) -> None:

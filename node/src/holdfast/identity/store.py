@@ -73,11 +73,10 @@ class Change:
 
 
 class IdentityStore:
-    """All entities and groups. `usable` returns False while an unfinished upgrade forbids storing any."""
+    """All entities and groups."""
 
-    def __init__(self, view: View, salted: Salted, usable: Callable[[], bool]) -> None:
+    def __init__(self, view: View, salted: Salted) -> None:
         self.view = view
-        self.usable = usable
         self._salted = salted
         self._lock = asyncio.Lock()
         self._profiles: dict[str, tuple[Version, _Stamp, Profile]] = {}
@@ -242,7 +241,7 @@ class IdentityStore:
     async def log_in(
         self, accessor: str, name: str, metadata: Mapping[str, str] | None, groups: Collection[str]
     ) -> str:
-        """Return the ID of the entity for a login, or "" until the upgrade is finished.
+        """Return the ID of the entity for a login.
 
         This creates the entity if necessary, sets the alias's `metadata` unless it is None, and makes `groups` its only
         external groups of this auth method. Raises ApiError 403 if the entity is disabled.
@@ -266,8 +265,6 @@ class IdentityStore:
                 change.set_member(group_id, Entity.kind(), entity.id, member=group_id in wanted)
             return entity.id
 
-        if not self.usable():
-            return ""
         trial = Change(self._salted)  # Most logins change nothing, and need not wait for each other.
         entity_id = await plan(trial)
         return await self.change(plan, one_entity=True) if trial.size() else entity_id

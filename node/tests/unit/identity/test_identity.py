@@ -14,6 +14,7 @@ import pytest
 
 from holdfast.audit.registry import DEVICES
 from holdfast.audit.types import AuditSettings, DeviceConfig
+from holdfast.core.upgrade_guard import FORMAT_MARKERS, IDENTITY_FORMAT
 from holdfast.identity.records import PREFIX, Entity
 from holdfast.storage.batches import MAX_KEYS
 from holdfast.storage.inmem import InmemStorage
@@ -318,6 +319,15 @@ async def test_nothing_is_stored_until_the_upgrade_is_finished(cluster: Any) -> 
     site.node.cluster.format = 4
     assert (await site.log_in("ann"))[1]["auth"]["entity_id"]
     assert await site.reads(token) == EVERYTHING
+
+
+@pytest.mark.parametrize(("path", "body"), [("identity/group", {}), ("sys/auth/jwt", {"type": "jwt"})])
+async def test_older_data_without_raft_gets_entities_only_on_request(site: Site, path: str, body: Any) -> None:
+    """No step finishes such an upgrade, and version 0.2.0 would refuse the tokens after a rollback."""
+    await site.node.storage.transaction({}, {}, [FORMAT_MARKERS[IDENTITY_FORMAT]])  # Earlier versions never wrote it.
+    assert ((await site.user("ann"))[1], await site.node.stored(PREFIX)) == ("", {})
+    await site.post(path, **body)
+    assert (await site.user("ann"))[1]
 
 
 async def test_audit_entries_name_the_entity_and_its_policies(new_node: Any, tmp_path: Path) -> None:

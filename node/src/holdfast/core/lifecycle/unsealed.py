@@ -43,7 +43,7 @@ from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.migration import SealMigration
 from holdfast.core.seal.rekey import Rekey
 from holdfast.core.seal.rotation import KeyRotation
-from holdfast.core.upgrade_guard import IDENTITY_FORMAT, ROLES_AND_MOVES_FORMAT, require_format
+from holdfast.core.upgrade_guard import IDENTITY_FORMAT, ROLES_AND_MOVES_FORMAT, logins_get_entities, require_format
 from holdfast.core.wrapping import Wrapping
 from holdfast.identity import records as identity
 from holdfast.identity.paths import IdentityPaths
@@ -145,16 +145,13 @@ class UnsealedState:
         built_in = {"auth/token/": self._token_paths, "identity/": self._identity_paths}
         self.mounts = MountTable(self.barrier, self._retire, limits or TtlLimits(), self._interrupted, built_in)
         self.tokens = TokenStore(self.barrier, self.mounts)
-        self.identities = IdentityStore(
-            self.barrier.view(identity.PREFIX),
-            self.tokens.salted,
-            lambda: cluster is None or cluster.format >= IDENTITY_FORMAT,
-        )
+        self.identities = IdentityStore(self.barrier.view(identity.PREFIX), self.tokens.salted)
         self.access = Access(self.policies, self.identities, paths)
         self.moves = MountMoves(self.barrier, self.mounts, self.tokens.revocations.revoke_below, self._interrupted)
         self.upgrades = MountUpgrades(self.barrier, self.mounts, logger)
         locked = LockedUsers(self.barrier, lockouts or LockoutConfig())
-        self.logins = TokenIssuer(self.mounts, self.tokens, locked, self.identities)
+        with_entities = partial(logins_get_entities, cluster, self.barrier)
+        self.logins = TokenIssuer(self.mounts, self.tokens, locked, self.identities, with_entities)
         self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
         self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
         self.data_keys = KeyRotation(storage, self.barrier, cluster, logger)

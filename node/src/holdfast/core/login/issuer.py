@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 
 from holdfast.auth.token.entry import WRAPPING, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
@@ -25,7 +25,16 @@ from holdfast.storage.types import Version
 class TokenIssuer:
     """The issuer of login tokens on an unsealed server. It also enforces user lockout."""
 
-    def __init__(self, mounts: MountTable, tokens: TokenStore, locked: LockedUsers, identities: IdentityStore) -> None:
+    def __init__(
+        self,
+        mounts: MountTable,
+        tokens: TokenStore,
+        locked: LockedUsers,
+        identities: IdentityStore,
+        with_entities: Callable[[], Awaitable[bool]],
+    ) -> None:
+        """Create the issuer. `with_entities` returns False while an unfinished upgrade forbids entities."""
+        self._with_entities = with_entities
         self._identities = identities
         self._mounts = mounts
         self._tokens = tokens
@@ -84,7 +93,7 @@ class TokenIssuer:
             return answer
         who = answer.who
         entry, warnings = _token_for(who, mount, request.path)
-        if who.alias:
+        if who.alias and await self._with_entities():
             metadata = who.metadata if who.alias_metadata is None else who.alias_metadata
             entry.entity_id = await self._identities.log_in(mount.entry.accessor, who.alias, metadata, who.groups)
         identity_policies = await self._identities.policies(entry.entity_id)
