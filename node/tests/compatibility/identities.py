@@ -22,6 +22,7 @@ Call = Callable[[str, str, Any, str], Awaitable[tuple[int, Any]]]  # Takes metho
 _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _GENERATED = re.compile(r"\b(auth_[a-z]+|entity|group)_[0-9a-f]{8}(\.root)?|(127\.0\.0\.1):\d+|(-----BEGIN)(?s:.*)")
 _FREE = re.compile(r"(.*_time|last_renewal|accessor|client_token|ttl|lease_duration|modify_index)")
+_BRIEFLY = {"increment": 600}  # A longer renewal gets a warning as soon as a second has passed.
 _REDIRECT = "http://localhost:8250/oidc/callback"
 
 
@@ -154,7 +155,7 @@ async def _tokens(s: Script, ann: str, team: str) -> None:
     await s.send("read the own entity", f"GET identity/entity/id/{ann}", None, token)
     await s.send("read another entity", "GET identity/entity/name/bob", None, token)
     await s.send("look up a token with an entity", "GET auth/token/lookup-self", None, token)
-    await s.send("renew a token with an entity", "POST auth/token/renew-self", {}, token)
+    await s.send("renew a token with an entity", "POST auth/token/renew-self", _BRIEFLY, token)
     await s.send("create a child", "POST auth/token/create", {}, token)
     await s.send("create an orphan", "POST auth/token/create-orphan", {}, token)
     await s.send("create a child with a group's policy", "POST auth/token/create", {"policies": ["own"]}, token)
@@ -180,7 +181,8 @@ async def _tokens(s: Script, ann: str, team: str) -> None:
 
 async def _jwt(s: Script, provider: FakeProvider) -> None:
     accessor, now = await s.enable("jwt"), int(time.time())
-    role = {"role_type": "jwt", "user_claim": "sub", "bound_audiences": [CLIENT], "token_policies": ["deploy"]}
+    role: dict[str, Any] = {"role_type": "jwt", "user_claim": "sub", "bound_audiences": [CLIENT]}
+    role |= {"token_policies": ["deploy"]}
     role |= {"bound_claims_type": "glob", "bound_claims": {"ref": "ma*"}, "groups_claim": "groups"}
     await s.post("write a JWT role", "auth/jwt/role/ci", **role, claim_mappings={"job": "job"})
     await s.send("read a JWT role", "GET auth/jwt/role/ci")
@@ -204,7 +206,7 @@ async def _jwt(s: Script, provider: FakeProvider) -> None:
 
     auth = await log_in("that is valid")
     await s.send("read the entity of a JWT", f"GET identity/entity/id/{auth['entity_id']}")
-    await s.send("renew the token of a JWT", "POST auth/token/renew-self", {}, auth["client_token"])
+    await s.send("renew the token of a JWT", "POST auth/token/renew-self", _BRIEFLY, auth["client_token"])
     cases: dict[str, dict[str, Any]] = {
         "without the group": {"groups": []},
         "with one group as text": {"groups": "staff"},
@@ -233,7 +235,7 @@ async def _jwt(s: Script, provider: FakeProvider) -> None:
     await log_in("of another issuer than the discovered one", iss="https://other.test")
     await s.post("write one field of a JWT role", "auth/jwt/role/ci", token_ttl=60)
     await s.send("", "DELETE auth/jwt/role/ci")
-    await s.send("renew the token of a deleted role", "POST auth/token/renew-self", {}, auth["client_token"])
+    await s.send("renew the token of a deleted role", "POST auth/token/renew-self", _BRIEFLY, auth["client_token"])
 
 
 async def _oidc(s: Script, provider: FakeProvider) -> None:

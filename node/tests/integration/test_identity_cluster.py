@@ -3,11 +3,18 @@
 
 from __future__ import annotations
 
+import contextlib
+import uuid
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
 from tests.integration.harness import LocalCluster, wait_for
+from tests.integration.sharing import Group
+from tests.integration.test_keys import rekey
+from tests.postgres import Postgres
 
 pytestmark = pytest.mark.slow
 
@@ -58,3 +65,44 @@ def test_a_change_of_groups_counts_at_once_on_every_server(make_cluster: Callabl
     leader = cluster.leader()
     set_member(True)
     wait_for(lambda: statuses() == [200] * 3, "every server to serve reads again")
+
+
+def first_logins_make_one_entity_each(cluster: LocalCluster) -> None:
+    """Log ten roles in concurrently while the leader is killed, and check their entities afterwards and after a rekey."""
+    first, roles = cluster.leader(), [f"role{number}" for number in range(10)]
+    assert first.post("sys/auth/approle", {"type": "approle"}).status == 204
+    for name in roles:
+        settings = {"role_id": name, "bind_secret_id": False, "secret_id_bound_cidrs": "127.0.0.1/32"}
+        assert first.post(f"auth/approle/role/{name}", settings).status == 204
+
+    def log_in(name: str) -> tuple[str, str]:
+        def attempt() -> dict[str, str] | None:
+            answers = (one.post("auth/approle/login", {"role_id": name}, token="") for one in cluster.running())
+            return next((answer.json["auth"] for answer in answers if answer.status == 200), None)
+
+        return name, wait_for(attempt, f"{name} logs in")["entity_id"]
+
+    with ThreadPoolExecutor(8) as pool:
+        logins = pool.map(log_in, sorted(roles * 4))
+        found = {next(logins)}
+        first.kill()
+        found |= set(logins)
+    leader = cluster.leader()
+    assert sorted(entity for _, entity in found) == leader.request("LIST", "identity/entity/id").data["keys"]
+    assert len(found) == len(roles)
+    rekey(cluster, leader)
+    assert set(map(log_in, roles)) == found
+
+
+def test_entities_survive_a_leader_change_and_a_rekey(make_cluster: Callable[[int], LocalCluster]) -> None:
+    first_logins_make_one_entity_each(make_cluster(3))
+
+
+def test_entities_survive_a_leader_change_and_a_rekey_on_postgresql(postgres: Postgres, tmp_path: Path) -> None:
+    name = f"t{uuid.uuid4().hex[:12]}"
+    storage = {"postgresql": {"table": name, "ha_enabled": "true", "ha_table": f"{name}_locks"}}
+    group = Group(tmp_path, storage, {"BAO_PG_CONNECTION_URL": postgres.url()}, ha_storage=False)
+    with contextlib.closing(group):
+        group.first()
+        group.grow("n2")
+        first_logins_make_one_entity_each(group)

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from holdfast.eventloop.time_slice import sorted_in_slices
+from holdfast.eventloop.time_slice import free_in_slices, sorted_in_slices
 from holdfast.framework.backend import BackendType
 from holdfast.framework.pagination import PAGE, listing, page_bounds
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRequest, MountRoute, Routes
@@ -181,7 +181,11 @@ async def _page(keys: list[str], request: MountRequest) -> list[str]:
 def _with_details(keys: list[str], details: dict[str, Any]) -> Response:
     if not keys:
         raise ApiError(404)
-    return Response({"keys": keys, "key_info": {key: details[key] for key in keys}})
+    if len(keys) == len(details):
+        return Response({"keys": keys, "key_info": details})
+    page = {key: details[key] for key in keys}
+    free_in_slices(details)
+    return Response({"keys": keys, "key_info": page})
 
 
 def _routes(kind: str, own: tuple[Parameter, ...], alias: tuple[Parameter, ...]) -> Iterator[MountRoute]:

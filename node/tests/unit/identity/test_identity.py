@@ -223,6 +223,18 @@ async def test_a_login_that_changes_nothing_writes_only_its_token(site: Site, mo
     assert all(key.startswith("sys/token/") for key in keys), keys
 
 
+@pytest.mark.parametrize("path", ["entity/id", "entity/name", "entity-alias/id"])
+async def test_lists_are_paginated(site: Site, path: str) -> None:
+    for name in "abcd":
+        await site.user(name)
+    whole = await site.get(f"identity/{path}", "LIST")
+    page = (await site.node.done("LIST", f"identity/{path}", {"after": whole["keys"][0], "limit": 2}))["data"]
+    assert page["keys"] == whole["keys"][1:3]
+    assert page.get("key_info", {}) == {
+        key: info for key, info in whole.get("key_info", {}).items() if key in page["keys"]
+    }
+
+
 async def test_storage_keys_show_no_names(site: Site) -> None:
     await site.user("secret-role-id", name="secret-name")
     keys = await site.node.stored(PREFIX)
