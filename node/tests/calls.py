@@ -15,7 +15,7 @@ import json
 import logging
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
@@ -34,6 +34,7 @@ _ROUNDS = 10
 _VALUE = "x" * 1024
 _AUDITED = "kv2 read with audit"
 _GROWTH = 1.05  # allowed ratio to the recorded count
+Count = Callable[[Node, str, pytest.MonkeyPatch], Awaitable[dict[str, int]]]  # takes a server and its root token
 
 
 class Client:
@@ -84,20 +85,16 @@ class Clients:
         await self._done
 
 
-def _request(method: str, path: str, token: str, body: Any = None) -> bytes:
+def http_request(method: str, path: str, token: str, body: Any = None) -> bytes:
     data = json.dumps(body).encode() if body is not None else b""
     length = f"Content-Type: application/json\r\nContent-Length: {len(data)}\r\n" if data else ""
     head = f"{method} /v1/{path} HTTP/1.1\r\nHost: 127.0.0.1:8200\r\nX-Vault-Token: {token}\r\n{length}\r\n"
     return head.encode() + data
 
 
-async def _count(node: Node, patch: pytest.MonkeyPatch) -> dict[str, int]:
-    token = (await start_dev(node.core))["root_token"]
-    async with asyncio.timeout(30):
-        while not node.core.is_active():
-            await asyncio.sleep(0.01)
+async def _count(node: Node, token: str, patch: pytest.MonkeyPatch) -> dict[str, int]:
     clients = Clients(node)
-    await clients.ask([_request("POST", "sys/mounts/kv1", token, {"type": "kv"})])
+    await clients.ask([http_request("POST", "sys/mounts/kv1", token, {"type": "kv"})])
     kinds = {
         "kv1 write": ("POST", "kv1/", {"v": _VALUE}),
         "kv1 read": ("GET", "kv1/", None),
@@ -110,8 +107,8 @@ async def _count(node: Node, patch: pytest.MonkeyPatch) -> dict[str, int]:
     for name, (method, path, body) in kinds.items():
         if name == _AUDITED:
             device = {"type": "file", "options": {"file_path": "discard"}}
-            await clients.ask([_request("POST", "sys/audit/file", token, device)])
-        requests = [_request(method, f"{path}{number}", token, body) for number in range(_CLIENTS)]
+            await clients.ask([http_request("POST", "sys/audit/file", token, device)])
+        requests = [http_request(method, f"{path}{number}", token, body) for number in range(_CLIENTS)]
         calls = 0
 
         def seen(_frame: Any, event: str, _argument: Any) -> None:
@@ -130,7 +127,7 @@ async def _count(node: Node, patch: pytest.MonkeyPatch) -> dict[str, int]:
     return found
 
 
-async def _measure(folder: Path, patch: pytest.MonkeyPatch) -> dict[str, int]:
+async def _measure(folder: Path, patch: pytest.MonkeyPatch, count: Count) -> dict[str, int]:
     api, cluster = free_ports(2)
     config = folder / "config.json"
     listener = {"address": f"127.0.0.1:{api}", "cluster_address": f"127.0.0.1:{cluster}", "tls_disable": True}
@@ -145,19 +142,23 @@ async def _measure(folder: Path, patch: pytest.MonkeyPatch) -> dict[str, int]:
     node = Node(load_config(config), logging.getLogger("calls"))
     await node.start()
     try:
-        return await _count(node, patch)
+        token = (await start_dev(node.core))["root_token"]
+        async with asyncio.timeout(30):
+            while not node.core.is_active():
+                await asyncio.sleep(0.01)
+        return await count(node, token, patch)
     finally:
         await node.stop()
 
 
-def measure() -> dict[str, int]:
-    """Return the number of calls for each kind of request."""
+def measure(count: Count = _count) -> dict[str, int]:
+    """Return what `count` finds on a new server. By default, that is the number of calls for each kind of request."""
     with (
         pytest.MonkeyPatch.context() as patch,
         tempfile.TemporaryDirectory() as folder,
         asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner,  # the watchdog's loop would add calls
     ):
-        return runner.run(_measure(Path(folder), patch))
+        return runner.run(_measure(Path(folder), patch, count))
 
 
 def main() -> int:
