@@ -10,6 +10,7 @@ site        lint the plugin documentation and build the site in build/site/html
 licences    every file declares a licence (REUSE)
 awx         awx/configure.yml with the real awx.awx modules
 clients     hvac's tests (from the checkout in HVAC_SOURCE), community.hashi_vault, vault agent and bao against real servers
+ui          TypeScript checks the web UI's type annotations, and Chromium signs in at a real OpenID provider; both come from npm
 terraform   OpenTofu with the Vault provider, both from conda-forge, manages a cluster
 integration ansible-test integration: the modules against local servers
 live        the modules against the OpenBao or Vault in BAO_BIN, or else against Vault from conda-forge
@@ -62,6 +63,7 @@ SEQUENCES = "tests/playbooks/test_sequences.py"
 BUILDER = "ansible-builder==3.2.0"
 COLLECTIONS = "ansible==12.3.0"  # Includes awx.awx 24.6.1 and community.hashi_vault 7.1.0.
 OPENTOFU = ("opentofu=1.11.5", "terraform-provider-vault=5.9.0")
+TYPESCRIPT = "typescript@5.9.3"
 HVAC_TESTS = ("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests")  # Required by hvac 2.4.0.
 
 
@@ -197,6 +199,17 @@ def clients() -> bool:
     return run(sys.executable, "-m", "pytest", "-q", "-rfEs", "-n", "2", "--dist", "loadfile", "tests/clients", **found)
 
 
+def ui() -> bool:
+    """Check the types of the web UI and sign in through it, or report that both are skipped without npm."""
+    if not shutil.which("npm"):
+        print("ui: skipped, there is no npm", flush=True)
+        return True
+    options = ("--noEmit", "--checkJs", "--strict", "--noUnusedLocals", "--target", "es2023", "--module", "es2022")
+    compiler = ("npm", "exec", "--yes", "--no-update-notifier", "--ignore-scripts", f"--package={TYPESCRIPT}", "--", "tsc")
+    typed = run(*compiler, *options, "node/src/holdfast/ui/app.js", npm_config_cache=str(PLACE / "npm"), npm_config_audit="false")
+    return run(sys.executable, "-m", "pytest", "-q", "-rfEs", "tests/clients/test_browser_sign_in.py") and typed
+
+
 def terraform() -> bool:
     """Run the OpenTofu test, or report that it is skipped because OpenTofu cannot be installed."""
     try:
@@ -292,6 +305,7 @@ GATES: dict[str, t.Callable[[], bool]] = {
     "licences": licences,
     "awx": awx,
     "clients": clients,
+    "ui": ui,
     "terraform": terraform,
     "integration": integration,
     "live": live,

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
-WAIT_MS = 12_000
+WAIT_MS = 60_000
 # Chromium can resolve no name but loopback, so nothing that it does leaves this machine.
 _OFFLINE = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"
 

@@ -57,7 +57,7 @@ def unseal_in_another_tab(first: Page, cluster: LocalCluster, server: Server) ->
     page.goto(f"{server.address}/ui")
     page.get_by_label("Unseal key", exact=True).fill("not a key")
     press(page, "Unseal")
-    expect(page.get_by_role("alert")).to_contain_text("key")
+    expect(page.get_by_role("alert")).to_contain_text("This is not an unseal key")
     assert server.post("sys/unseal", {"key": cluster.keys[0]}).status == 200  # Another key holder.
     expect(page.get_by_text("Unseal keys entered: 1 of 2")).to_be_visible()
     screenshot(page, "unseal")

@@ -185,7 +185,7 @@ def test_a_shared_secret_opens_once_without_an_account(browser: Browser, page: P
 def test_markup_in_names_values_and_errors_stays_text(page: Page, server: Server) -> None:
     write(server, "sys/mounts/described", type="kv", description=MARKUP)
     write(server, f"secret/data/markup/{quote(MARKUP)}", data={MARKUP: MARKUP})
-    write(server, "sys/policies/acl/markup", policy=f"# {MARKUP}\npath \"a\" {{ capabilities = [\"read\"] }}")
+    write(server, "sys/policies/acl/markup", policy=f'# {MARKUP}\npath "a" {{ capabilities = ["read"] }}')
     group = write(server, "identity/group", name=MARKUP, metadata={"note": MARKUP})["data"]["id"]
     sign_in(page, server)
     for address, title in {

@@ -225,6 +225,9 @@ def test_dev_server(start_server: Callable[..., Any]) -> None:
     )
     with urllib.request.urlopen(request, timeout=5) as answer:
         assert json.load(answer)["data"]["version"] == 1
+    server.wait_for(r"Web UI: http://127.0.0.1:\d+/ui/")
+    with urllib.request.urlopen(f"{server.address}/ui/", timeout=5) as answer:
+        assert answer.headers["content-type"].startswith("text/html")
 
 
 def test_dev_server_with_tls(start_server: Callable[..., Any], cli: Any) -> None:

@@ -36,11 +36,7 @@ _FAST = {"performance_multiplier": "1", "autopilot_reconcile_interval": "1s", "a
 
 
 class Cluster(LocalCluster):
-    """A cluster whose servers have additional `settings` in their configuration."""
-
-    def __init__(self, folder: Path, settings: dict[str, Any]) -> None:
-        super().__init__(folder)
-        self.settings = settings
+    """A cluster of holdfast servers, or of those that CLIENTS_SERVER names."""
 
     def add(self, node_id: str, data: Path | None = None) -> Server:
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data)
@@ -90,7 +86,7 @@ class Cluster(LocalCluster):
 @contextmanager
 def filled(folder: Path, **settings: Any) -> Iterator[Cluster]:
     """Yield a cluster with approle, userpass, SECRET and POLICY, and stop its processes afterwards."""
-    cluster = Cluster(folder, settings)
+    cluster = Cluster(folder, settings=settings)
     try:
         cluster.build().mount()
         leader, root = cluster.leader(), cluster.root()

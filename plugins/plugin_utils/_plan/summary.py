@@ -30,6 +30,7 @@ class Run:
     - `not_checked`: the checks that were left out, each with the reason.
     - `keys`: the summary lines about keys.
     - `environment`: the file of shell variables for clients. `client`: a client program on this machine. `program`: the servers' own.
+    - `ui`: the inventory turns the web UI on.
     - `before`: the nodes that raft_info returned before an upgrade. `finished`: this run made a rollback impossible.
     """
 
@@ -50,6 +51,7 @@ class Run:
     program: str = "holdfast"
     before: t.Sequence[t.Mapping[str, t.Any]] = ()
     finished: bool = False
+    ui: bool = False
 
 
 def is_built(info: Info, run: Run) -> bool:
@@ -100,6 +102,8 @@ def lines(info: Info, run: Run, evidence: Evidence, findings: t.Sequence[Finding
     ]
     if versions := upgraded(info, run):
         found.append(f"version: {versions}")
+    if run.ui:
+        found += [f"web UI: {server.node.url}/ui/" for server in evidence.servers if server.node.reachable][:1]
     for finding in findings:
         found += [f"{'problem' if finding.severity == 'problem' else 'WARNING'}: {finding.cause}", f"  remedy: {finding.remedy}"]
     if run.waiting:

@@ -15,6 +15,7 @@ import shutil
 import typing as t
 
 from ansible import constants
+from ansible.errors import AnsibleError
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
@@ -175,7 +176,16 @@ def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
         before=earlier["versions"],
         # OpenBao and Vault cannot roll back once the new version has been leader.
         finished=plan.variables.flag("holdfast_finish_upgrade") or bool(plan.release),
+        ui=plan.playbook in ("build", "grow") and _has_ui(plan),
     )
+
+
+def _has_ui(plan: Plan) -> bool:
+    """Return whether the inventory turns the web UI on. Settings that can be evaluated only for a running host count as no."""
+    try:
+        return (plan.variables.value("holdfast_node_settings") or {}).get("ui") in (True, "true")
+    except (AnsibleError, AttributeError):
+        return False
 
 
 def _client(plan: Plan, product: Product) -> str:

@@ -20,7 +20,7 @@ export function fill(element, ...content) {
  * Create an element. An attribute whose value is a function is an event listener, such as `click`.
  * @template {keyof HTMLElementTagNameMap} Tag
  * @param {Tag} tag
- * @param {Record<string, string | number | boolean | undefined | ((event: any) => unknown)>} [attributes]
+ * @param {Record<string, string | number | boolean | undefined | ((event: any) => void)>} [attributes]
  * @param {...Content} content
  */
 export function h(tag, attributes = {}, ...content) {

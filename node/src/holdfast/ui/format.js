@@ -23,6 +23,14 @@ export function duration(seconds) {
 }
 
 /**
+ * Return how long ago something happened.
+ * @param {number} seconds
+ */
+export function ago(seconds) {
+  return seconds < 2 ? "Just now" : `${duration(seconds)} ago`;
+}
+
+/**
  * Return the seconds of a duration in the API's notation, such as "1m2.5s". It is negative for "never".
  * @param {string} text
  */

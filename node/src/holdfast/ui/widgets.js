@@ -164,6 +164,7 @@ export function playbook(name) {
 export function hiddenValues(data) {
   const rows = Object.entries(data).map(([name, value]) => {
     const shown = h("code", { class: "value" });
+    /** @type {HTMLButtonElement} */
     const toggle = h("button", { type: "button", click: () => show(toggle.textContent === "Show") });
     const show = (/** @type {boolean} */ visible) => {
       shown.textContent = visible ? asText(value) : "••••••••••••";
@@ -240,7 +241,8 @@ export function empty(...content) {
  * @param {...Content} buttons
  */
 export function heading(title, ...buttons) {
-  return h("div", { class: "heading" }, h("h1", {}, title), h("div", { class: "buttons" }, ...buttons));
+  const parts = title.split(/(?<=\/)/).flatMap((part) => [part, h("wbr")]); // A long path wraps after a slash.
+  return h("div", { class: "heading" }, h("h1", {}, parts), h("div", { class: "buttons" }, ...buttons));
 }
 
 /**
@@ -249,6 +251,7 @@ export function heading(title, ...buttons) {
  * @param {(close: () => void) => Content} content
  */
 export function dialog(title, content) {
+  /** @type {HTMLDialogElement} */
   const box = h("dialog", { "aria-label": title, close: () => box.remove() });
   fill(box, h("div", { class: "stack" }, h("h2", {}, title), content(() => box.close())));
   document.querySelector("main")?.append(box);

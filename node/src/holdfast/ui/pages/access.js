@@ -3,7 +3,8 @@
 
 import * as api from "../api.js";
 import { h } from "../dom.js";
-import { count } from "../format.js";
+import { count, dateTime, duration } from "../format.js";
+import { asText } from "../json.js";
 import { href } from "../navigation.js";
 import { empty, facts, heading, links, tabs } from "../widgets.js";
 
@@ -23,28 +24,48 @@ const LINKED = {
 };
 
 /**
+ * Return the name of a group or an entity. An entity with a generated name is better known by its first alias.
+ * @param {{name: string, aliases?: {name: string}[]}} object
+ */
+function label({ name, aliases }) {
+  return name.startsWith("entity_") && aliases?.length ? `${aliases[0].name} (${name})` : name;
+}
+
+/**
  * Return the names of the groups or entities by ID. It is empty if the token may not list them.
  * @param {"group" | "entity"} kind
  * @returns {Promise<[string, string][]>}
  */
 async function names(kind) {
   const found = await api.orNull(api.list(`identity/${kind}/id`), 403);
-  return Object.entries(found?.key_info ?? {}).map(([id, { name }]) => [id, name]);
+  return Object.entries(found?.key_info ?? {}).map(([id, object]) => [id, label(object)]);
 }
 
 /**
- * Show the fields of an object that are set.
+ * Return the text for the value of a field, or for one item of a list.
+ * @param {string} name
+ * @param {any} value
+ */
+function text(name, value) {
+  if (name.endsWith("_time")) return dateTime(value);
+  if (/(ttl|period)$/.test(name) && typeof value === "number") return `${value} (${duration(value)})`;
+  if (name.startsWith("alias") && value.mount_path) return `${value.name} at ${value.mount_path}`;
+  return asText(value);
+}
+
+/**
+ * Show the fields of an object that are set, under the names that holdfast_config uses.
  * @param {string} title
  * @param {Record<string, any>} object
  * @param {Map<string, string>} [known] Names by ID.
  */
 function fields(title, object, known) {
-  const text = (/** @type {any} */ value) =>
-    value?.mount_path ? `${value.name} at ${value.mount_path}` : typeof value === "object" ? JSON.stringify(value) : String(value);
-  const item = (/** @type {string} */ name, /** @type {any} */ value) =>
-    LINKED[name] ? h("a", { href: href("access", `${LINKED[name]}/${value}`) }, known?.get(value) ?? value) : h("span", {}, text(value));
+  const item = (/** @type {string} */ name, /** @type {any} */ value) => LINKED[name]
+    ? h("a", { href: href("access", `${LINKED[name]}/${value}`) }, known?.get(value) ?? value)
+    : h("span", { class: "value" }, text(name, value));
   const set = Object.entries(object).filter(([, value]) => value && (typeof value !== "object" || Object.keys(value).length));
-  return [h("h2", {}, title), facts(set.map(([name, value]) => [name, h("span", { class: "items" }, [value].flat().map((one) => item(name, one)))]))];
+  const items = (/** @type {string} */ name, /** @type {any} */ value) => [value].flat().map((one) => item(name, one));
+  return [h("h2", {}, title), facts(set.map(([name, value]) => [name, h("span", { class: "items" }, items(name, value))]))];
 }
 
 /** @param {string} name */
@@ -84,15 +105,17 @@ async function authMethods(path) {
  */
 async function identities(kind, section, id) {
   if (id) {
-    const [object, ...known] = await Promise.all([api.read(`identity/${kind}/id/${id}`), names("group"), kind === "group" ? names("entity") : []]);
+    const pending = [names("group"), kind === "group" ? names("entity") : []];
+    const [object, ...known] = await Promise.all([api.read(`identity/${kind}/id/${id}`), ...pending]);
     const { name, direct_group_ids, inherited_group_ids, namespace_id, modify_index, ...rest } = object;
-    return fields(name, rest, new Map(known.flat()));
+    return fields(label(object), rest, new Map(known.flat()));
   }
   const found = await api.list(`identity/${kind}/id`);
-  const entries = Object.entries(found.key_info ?? {}).map(([id, { name, aliases, num_member_entities }]) => {
-    const note = kind === "group" ? count(num_member_entities, "member") : aliases?.map((/** @type {any} */ alias) => alias.name).join(", ");
-    return { name, href: href("access", `${section}/${id}`), note };
-  });
+  const entries = Object.entries(found.key_info ?? {}).map(([id, object]) => ({
+    name: label(object),
+    href: href("access", `${section}/${id}`),
+    note: kind === "group" ? count(object.num_member_entities, "member") : undefined,
+  }));
   return links(entries.sort((a, b) => a.name.localeCompare(b.name)), `There are no ${section}.`);
 }
 

@@ -3,7 +3,7 @@
 
 import * as api from "../api.js";
 import { fill, h } from "../dom.js";
-import { count, duration, seconds, size } from "../format.js";
+import { ago, count, seconds, size } from "../format.js";
 import { condition, findings } from "../health.js";
 import { go } from "../navigation.js";
 import { badge, heading, notice, playbook, table } from "../widgets.js";
@@ -29,13 +29,12 @@ async function observe() {
   const gauges = new Map(metrics?.Gauges.map((/** @type {any} */ gauge) => [gauge.Name, Number(JSON.stringify(gauge.Value))]));
   const saved = gauges.get("holdfast.snapshot.saved_timestamp_seconds");
   const free = gauges.get("holdfast.storage.free_bytes");
-  const now = metrics && Date.parse(metrics.Timestamp.replace(" ", "T").replace(" +0000 UTC", "Z")) / 1000; // The server's clock.
   /** @type {State} */
   const state = {
     hasLeader,
     autopilot: autopilot?.data ?? null,
     upgrade: upgrade?.data ?? null,
-    snapshotAge: saved === undefined ? null : saved ? now - saved : Infinity,
+    snapshotAge: saved === undefined ? null : saved ? Date.now() / 1000 - saved : Infinity,
     disk: free === undefined ? null : { free, used: gauges.get("holdfast.storage.size_bytes") ?? 0 },
   };
   return { state, denied: denied.sort(), errors: [...new Set(errors)] };
@@ -46,7 +45,7 @@ function figures({ autopilot, snapshotAge, disk }) {
   const shown = [
     ["Leader", autopilot?.leader],
     ["Failure tolerance", autopilot && count(autopilot.failure_tolerance, "server")],
-    ["Last snapshot", snapshotAge === null ? null : snapshotAge === Infinity ? "Never" : `${duration(snapshotAge)} ago`],
+    ["Last snapshot", snapshotAge === null ? null : snapshotAge === Infinity ? "Never" : ago(snapshotAge)],
     ["Free disk on this server", disk && size(disk.free)],
   ].filter(([, value]) => value);
   return h("dl", { class: "figures" }, shown.map(([name, value]) => h("div", { class: "card" }, h("dt", {}, name), h("dd", {}, value))));
@@ -60,7 +59,7 @@ function members({ servers, leader }) {
       h("strong", {}, member.id),
       member.status[0].toUpperCase() + member.status.slice(1),
       badge(condition(member) === "Healthy" ? "good" : "problem", condition(member)),
-      silence < 0 ? "Never" : silence < 2 ? "Just now" : `${duration(silence)} ago`,
+      silence < 0 ? "Never" : ago(silence),
       Math.max(0, servers[leader].last_index - member.last_index).toLocaleString("en"),
       member.version || "Unknown",
     ];

@@ -113,7 +113,8 @@ export async function editPage({ path, query, left }) {
   const conflict = h("div", { class: "errors" });
   const target = () => (place.isFolder ? named(place, name.value) : place);
 
-  const save = async (/** @type {Place} */ secret, /** @type {Stored | null} */ expected) => {
+  /** @type {(secret: Place, expected: Stored | null) => Promise<void>} */
+  const save = async (secret, expected) => {
     fill(conflict);
     try {
       await secret.write(rows.data(), expected);
@@ -132,6 +133,7 @@ export async function editPage({ path, query, left }) {
 
   const initial = rows.fingerprint();
   if (!left.aborted) guardChanges(() => rows.fingerprint() !== initial);
+  /** @type {HTMLInputElement} */
   const reveal = h("input", { type: "checkbox", change: () => rows.element.classList.toggle("masked", !reveal.checked) });
   return [
     breadcrumbs(place),

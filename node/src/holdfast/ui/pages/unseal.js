@@ -46,6 +46,7 @@ export function unsealPage(seal, left) {
   const send = async () => {
     const body = { key: key.value.trim() };
     key.value = "";
+    if (!/^[\w+/=]+$/.test(body.key)) throw new Error("This is not an unseal key. Enter one key, in base64 or hexadecimal.");
     await api.request("POST", "sys/unseal", { body, token: "" }).finally(refresh);
   };
   const other = withoutKeys(seal);

@@ -35,6 +35,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         ["prod is healthy, failure tolerance: 1", "/init.json"],
         [". /env && bao status"],
     ),
+    "with the web UI": ({"n1": STOPPED}, {"ui": True}, [f"\nweb UI: {URLS[1]}/ui/\n"], ["play build"]),
     "never built": (everywhere(STOPPED), {"needed": ["/ca.pem"], "missing": ["/ca.pem"]}, ["cluster prod: not built yet"], ["play build"]),
     "all data is lost": (
         {**everywhere(EMPTY), "controller": {"has_keys": True}},
