@@ -64,6 +64,7 @@ def test_each_person_edits_only_the_secret_that_the_templated_policy_allows(brow
             expect(page.get_by_role("heading", level=1)).to_have_text(f"secret/people/{name}/mail")
             assert page.url == link
             press(page, "Edit")
+            press(page, "Show and edit")
             page.get_by_label("Value", exact=True).fill(f"chosen by {name}")
             press(page, "Save")
             expect(page.get_by_role("status")).to_have_text("Saved")

@@ -42,6 +42,7 @@ def token_with(server: Server, name: str, rules: dict[str, list[str]], **options
 
 def sign_in(page: Page, server: Server, address: str = "", token: str = "") -> None:
     """Open the page at #/`address`, and sign in with a token, by default the root token."""
+    page.goto("about:blank")  # A change of the fragment alone would return before the new page is drawn.
     page.goto(f"{server.address}/ui/#/{address}")
     page.get_by_role("radio", name="Token").check()
     page.get_by_role("textbox", name="Token").fill(token or server.token)

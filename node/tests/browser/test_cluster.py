@@ -23,7 +23,7 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
         page.set_viewport_size({"width": 1000, "height": 600})
         sign_in(page, standby, "cluster")
         main, row = page.get_by_role("main"), page.get_by_role("row").filter(has_text=victim.node_id)
-        expect(main).to_contain_text(f"Leader{leader.node_id}Failure tolerance1 serverLast snapshotNever")
+        expect(main).to_contain_text(f"Leader{leader.node_id}Failure tolerance1 serverLast snapshotNone")
         expect(main).to_contain_text("holdfast.raft.snapshot")
 
         assert leader.get("sys/storage/raft/snapshot").status == 200
@@ -44,10 +44,13 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
         expect(main).to_contain_text("all members are healthy")
 
         victim.kill()
-        cluster.leader().kill()
-        if not standby.ended():
-            expect(main).to_contain_text("The cluster has no leader")
-            standby.kill()
+        leader.kill()
+        expect(main).to_contain_text("The cluster has no leader, so it serves no requests")
+        newcomer = page.context.new_page()
+        newcomer.goto(standby.address)
+        expect(newcomer.get_by_role("alert")).to_contain_text("holdfast.raft.status")
+        newcomer.close()
+        standby.kill()
         expect(page.get_by_role("alert")).to_contain_text("The server did not respond")
         expect(main).not_to_contain_text("Failure tolerance")
 
@@ -55,14 +58,26 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
 def unseal_in_another_tab(first: Page, cluster: LocalCluster, server: Server) -> None:
     page = first.context.new_page()
     page.goto(f"{server.address}/ui")
-    page.get_by_label("Unseal key", exact=True).fill("not a key")
-    press(page, "Unseal")
-    expect(page.get_by_role("alert")).to_contain_text("This is not an unseal key")
-    assert server.post("sys/unseal", {"key": cluster.keys[0]}).status == 200  # Another key holder.
-    expect(page.get_by_text("Unseal keys entered: 1 of 2")).to_be_visible()
+
+    def enter(key: str) -> None:
+        page.get_by_label("Unseal key", exact=True).fill(key)
+        press(page, "Unseal")
+
+    def other_holder_enters() -> None:
+        assert server.post("sys/unseal", {"key": cluster.keys[0]}).status == 200
+        expect(page.get_by_text("Unseal keys entered: 1 of 2")).to_be_visible()
+
+    other_holder_enters()
     screenshot(page, "unseal")
-    page.get_by_label("Unseal key", exact=True).fill(f" {cluster.keys[1]} ")
-    press(page, "Unseal")
+    for key, error in (
+        ("not a key", "This is not an unseal key"),
+        (cluster.keys[0], "This key has been entered already"),
+        (cluster.keys[2][:32] + cluster.keys[1][32:], "every key holder must enter theirs again"),
+    ):
+        enter(key)
+        expect(page.get_by_role("alert")).to_contain_text(error)
+    other_holder_enters()
+    enter(f" {cluster.keys[1]} ")
     expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
     page.close()
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 from urllib.parse import quote
 
 import pytest
-from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import Browser, Page, Route, expect
 
 from tests.browser.chromium import press, tab
 from tests.browser.servers import sign_in, token_with, visit, write
@@ -28,7 +28,9 @@ def value_of(page: Page, key: str) -> object:
 
 
 def set_value(page: Page, key: str, value: str) -> None:
-    page.get_by_role("group", name=key, exact=True).get_by_label("Value").fill(value)
+    row = page.get_by_role("group", name=key, exact=True)
+    row.get_by_role("button", name="Show and edit").click()
+    row.get_by_label("Value").fill(value)
 
 
 @pytest.mark.parametrize(("mount", "api"), [("secret", "secret/data"), ("plain", "plain"), ("cubbyhole", "cubbyhole")])
@@ -98,7 +100,7 @@ def test_another_users_change_is_replaced_only_on_request(page: Page, server: Se
     press(page, "Save")
     expect(page.get_by_role("alert")).to_contain_text("Somebody has changed this secret")
     assert stored(server, path) == {"k": "theirs"}
-    press(page, "Replace it with mine")
+    press(page, "Save mine anyway")
     expect(page.get_by_role("status")).to_have_text("Saved")
     assert stored(server, path) == {"k": "mine"}
 
@@ -108,6 +110,8 @@ def test_another_users_change_is_replaced_only_on_request(page: Page, server: Se
     press(page, "Save")
     expect(page.get_by_role("alert")).to_contain_text(f"{mount}/race exists already")
     assert stored(server, path) == {"k": "mine"}
+    page.get_by_label("Name").fill("race2")
+    expect(page.get_by_role("button", name="Save mine anyway")).to_have_count(0)
 
 
 def test_versions_are_undeleted_and_restored(page: Page, server: Server) -> None:
@@ -172,11 +176,18 @@ def test_a_shared_secret_opens_once_without_an_account(browser: Browser, page: P
     expect(page.get_by_role("button", name="Done")).to_be_visible()
     address, token = page.get_by_role("dialog").locator("code").all_text_contents()
     with tab(browser) as other:
+        other.on("dialog", lambda dialog: dialog.accept())
+        other.goto(server.address)
+        other.get_by_role("radio", name="Token").check()
+        other.get_by_role("textbox", name="Token").fill(token)
+        press(other, "Sign in")
+        expect(other.get_by_role("alert")).to_contain_text("This token is for a shared secret")
         other.goto(address)
         other.get_by_label("One-time token").fill(token)
         press(other, "Open")
         assert value_of(other, "k") == "for you"
-        other.reload()
+        with other.expect_event("dialog"):
+            other.reload()
         other.get_by_label("One-time token").fill(token)
         press(other, "Open")
         expect(other.get_by_role("alert")).to_contain_text("was opened already")
@@ -222,3 +233,119 @@ def test_a_large_folder_is_filtered(page: Page, server: Server) -> None:
     expect(page.get_by_text("30 more")).to_be_visible()
     page.get_by_label("Filter by name").fill("APP-99")
     expect(page.get_by_role("listitem")).to_have_text(["app-99"])
+
+
+def test_the_editor_hides_values_until_asked_and_points_out_white_space(page: Page, server: Server) -> None:
+    write(server, "plain/hidden", first="hunter2", second="x", windows="a\r\nb", huge="x" * 500_000)
+    sign_in(page, server, "edit/plain/hidden")
+    first = page.get_by_role("group", name="first")
+    assert "hunter2" not in first.aria_snapshot()
+    first.get_by_role("button", name="Show and edit").click()
+    page.keyboard.press("Control+a")
+    page.keyboard.press("Control+x")
+    set_value(page, "second", "")
+    page.keyboard.press("Control+v")
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("The value ends with a line break")).to_be_visible()
+    set_value(page, "windows", "a\nc")
+    set_value(page, "huge", "small")
+    press(page, "Save")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert stored(server, "plain/hidden") == {"first": "", "second": "hunter2\n", "windows": "a\r\nc", "huge": "small"}
+
+
+@pytest.mark.parametrize("mount", ["secret", "plain"])
+def test_a_token_that_may_not_read_replaces_a_secret_only_on_request(page: Page, server: Server, mount: str) -> None:
+    path = "secret/data/blind" if mount == "secret" else "plain/blind"
+    write(server, path, data={"k": "old"})
+    sign_in(page, server, f"edit/{mount}/", token_with(server, "blind", {path: ["create", "update"]}))
+    page.get_by_label("Name").fill("blind")
+    page.get_by_label("Key", exact=True).fill("new")
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("If it exists, saving replaces all its keys")
+    assert stored(server, path) == {"k": "old"}
+    press(page, "Save mine anyway")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert stored(server, path) == {"new": ""}
+
+
+def test_a_slow_save_discards_no_typing(page: Page, server: Server) -> None:
+    for name in ("slow", "next"):
+        write(server, f"plain/{name}", k="old")
+    held: list[Route] = []
+    page.route(
+        "**/v1/plain/slow", lambda route: held.append(route) if route.request.method == "POST" else route.fallback()
+    )
+    page.on("dialog", lambda dialog: dialog.accept())
+    sign_in(page, server, "edit/plain/slow")
+    set_value(page, "k", "new")
+    with page.expect_request(lambda request: request.method == "POST"):
+        press(page, "Save")
+    expect(page.get_by_label("Value", exact=True)).to_be_disabled()
+    page.evaluate("location.hash = '#/edit/plain/next'")
+    set_value(page, "k", "still typing")
+    held[0].fallback()
+    expect(page.get_by_role("status")).to_have_text("plain/slow is saved")
+    expect(page.get_by_label("Value", exact=True)).to_have_value("still typing")
+
+
+@pytest.mark.parametrize("section", ["data", "metadata"])
+def test_a_save_does_not_silently_undo_a_deletion(page: Page, server: Server, section: str) -> None:
+    write(server, f"secret/data/gone-{section}", data={"k": "old"})
+    sign_in(page, server, f"edit/secret/gone-{section}")
+    set_value(page, "k", "mine")
+    assert server.request("DELETE", f"secret/{section}/gone-{section}").status == 204
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("Somebody has deleted this secret")
+    press(page, "Save mine anyway")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert stored(server, f"secret/data/gone-{section}") == {"k": "mine"}
+
+
+def test_actions_on_an_outdated_page_fail(page: Page, server: Server) -> None:
+    write(server, "secret/data/stale", data={"k": "seen"})
+    sign_in(page, server, "secrets/secret/stale")
+    press(page, "Delete")
+    write(server, "secret/data/stale", data={"k": "never seen"})
+    page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+    expect(page.get_by_role("alert")).to_contain_text("Somebody has changed this secret")
+    assert stored(server, "secret/data/stale") == {"k": "never seen"}
+
+    press(page, "Cancel")
+    press(page, "Share")
+    write(server, "secret/delete/stale", versions=[1, 2])
+    press(page, "Create token")
+    expect(page.get_by_role("alert")).to_contain_text("has been deleted since you opened it")
+
+    visit(page, "secrets/secret/stale", "secret/stale")
+    write(server, "secret/destroy/stale", versions=[2])
+    press(page, "Undelete")
+    expect(page.get_by_role("alert")).to_contain_text("cannot be undeleted")
+    visit(page, "edit/secret/stale?version=1", "This page cannot be shown")
+
+
+def test_deletion_times_follow_the_servers_clock(page: Page, server: Server) -> None:
+    write(server, "secret/metadata/brief", delete_version_after="1h")
+    for value in ("one", "two"):
+        write(server, "secret/data/brief", data={"k": value})
+    write(server, "secret/delete/brief", versions=[1])
+    page.clock.set_system_time("2020-01-01")
+    sign_in(page, server, "secrets/secret/brief")
+    expect(page.get_by_text("This version will be deleted on")).to_be_visible()
+    expect(page.locator(".badge")).to_have_text(["Current", "Deleted"])
+
+
+def test_a_typed_path_is_checked_before_it_is_sent(page: Page, server: Server) -> None:
+    write(server, "secret/data/typed", data={"k": "v"})
+    sign_in(page, server)
+    requested: list[str] = []
+    page.on("request", lambda request: requested.append(request.url))
+    for pasted, error in (("a password", "No mount has the path"), (f"secret/{server.token}", "looks like a token")):
+        page.get_by_label("Path").fill(pasted)
+        press(page, "Open")
+        expect(page.get_by_role("alert")).to_contain_text(error)
+    assert {page.url, *requested} == {f"{server.address}/ui/#/", f"{server.address}/v1/sys/internal/ui/mounts"}
+    page.get_by_label("Path").fill("secret/data/typed")
+    press(page, "Open")
+    press(page, "secret/typed")
+    assert value_of(page, "k") == "v"

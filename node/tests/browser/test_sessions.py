@@ -55,7 +55,8 @@ def test_a_user_signs_in_and_edits_a_secret_by_keyboard(page: Page, server: Serv
     for link in ("secret/", "keyboard", "Edit"):
         tab_to(page, link)
         page.keyboard.press("Enter")
-    tab_to(page, "Value")
+    tab_to(page, "Show and edit")
+    page.keyboard.press("Enter")
     page.keyboard.press("Control+a")
     page.keyboard.type("new")
     tab_to(page, "Save")
@@ -82,6 +83,19 @@ def test_an_entered_token_is_checked_and_never_revoked(page: Page, server: Serve
     press(page, "Sign out")
     expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
     assert server.get("auth/token/lookup-self").status == 200
+
+
+def test_signing_out_says_if_the_token_was_not_revoked(page: Page, server: Server) -> None:
+    write(server, "auth/userpass/users/max", password="p")
+    entity = write(server, "auth/userpass/login/max", password="p")["auth"]["entity_id"]
+    page.goto(server.address)
+    page.get_by_label("Username").fill("max")
+    page.get_by_role("textbox", name="Password").fill("p")
+    press(page, "Sign in")
+    expect(page.get_by_role("heading", name="Secrets")).to_be_visible()
+    write(server, f"identity/entity/id/{entity}", disabled=True)
+    press(page, "Sign out")
+    expect(page.get_by_role("alert")).to_contain_text("your token could not be revoked")
 
 
 @pytest.mark.parametrize("link", ["Secrets", "Access", "Cluster", "Me"])
@@ -158,6 +172,8 @@ def test_every_page_fits_the_screen_and_is_legible(browser: Browser, server: Ser
             assert page.get_by_text("This does not exist").count() == 0
             if name == "secret":
                 press(page, "Show password")
+            if name == "editor":
+                press(page, "Show and edit")
             check(name)
         press(page, "Share")
         press(page, "Create token")

@@ -6,6 +6,13 @@ import * as session from "./session.js";
 
 /** @typedef {{body?: unknown, token?: string, query?: Record<string, string>, wrapFor?: string, timeout?: number}} Options */
 
+let clockDifference = 0;
+
+/** Return the time on the server's clock in milliseconds. It can be two seconds behind. */
+export function serverTime() {
+  return Date.now() + clockDifference;
+}
+
 /** A failed request. `status` is 0 if there was no response. */
 export class ApiError extends Error {
   /**
@@ -71,6 +78,7 @@ export async function request(method, path, { body, token = session.current()?.t
   } catch {
     throw new ApiError(0, "The server did not respond. Check your connection, and try again.");
   }
+  clockDifference = Date.parse(response.headers.get("Date") ?? "") - Date.now() || 0;
   let parsed = null;
   try {
     parsed = text ? parse(text) : null;
@@ -143,4 +151,19 @@ export async function accepts(token) {
 export async function permissions(paths) {
   const found = await orNull(request("POST", "sys/capabilities-self", { body: { paths } }), 403);
   return (path, capability) => !found || ["root", capability].some((name) => found.data[path]?.includes(name));
+}
+
+/** Return true if this server knows the leader, or is not part of a cluster. */
+export async function hasLeader() {
+  const leader = await request("GET", "sys/leader", { token: "", timeout: 10 });
+  return !leader.ha_enabled || Boolean(leader.leader_address);
+}
+
+/**
+ * Return the origin of a wrapping token without using it up, or null if it is not one.
+ * @param {string} token
+ * @returns {Promise<{creation_path: string, creation_time: string} | null>}
+ */
+export async function wrappedOrigin(token) {
+  return (await orNull(request("POST", "sys/wrapping/lookup", { body: { token }, token: "" }), 400, 403))?.data ?? null;
 }

@@ -37,7 +37,8 @@ let message = ""; // An error for the top of the next page.
 
 async function leave() {
   if (!mayLeave()) return;
-  if (!(await signOut())) message = "You are signed out, but your token could not be revoked. It stays valid until it expires.";
+  guardChanges(() => false);
+  if (!(await signOut())) message = "You are signed out, but your token could not be revoked. It may be valid until it expires.";
   go(href("secrets"));
 }
 

@@ -18,7 +18,7 @@ import { duration, size } from "./format.js";
  * @property {boolean} hasLeader
  * @property {{failure_tolerance: number, leader: string, servers: Record<string, Member>} | null} autopilot
  * @property {{format: number, next_format: number} | null} upgrade
- * @property {number | null} snapshotAge In seconds. It is Infinity if no snapshot was ever saved.
+ * @property {number | null} snapshotAge In seconds. It is Infinity if no snapshot is recorded.
  * @property {{free: number, used: number} | null} disk In bytes.
  *
  * @typedef {{tone: "problem" | "warning", text: string, playbook: string}} Finding
@@ -62,7 +62,7 @@ export function findings({ hasLeader, autopilot, upgrade, snapshotAge, disk }) {
       "upgrade -e holdfast_finish_upgrade=true");
   }
   if (snapshotAge !== null && snapshotAge > MAX_SNAPSHOT_AGE_S) {
-    const age = snapshotAge === Infinity ? "No snapshot has been saved yet." : `The last snapshot is ${duration(snapshotAge)} old.`;
+    const age = snapshotAge === Infinity ? "The cluster has no record of a snapshot." : `The last snapshot is ${duration(snapshotAge)} old.`;
     add("warning", `${age} Save one:`, "snapshot");
   }
   if (disk && disk.free < 2 * disk.used + SPARE_BYTES) {

@@ -8,15 +8,39 @@ import * as api from "./api.js";
 
 export const TYPES = ["kv", "generic", "cubbyhole"];
 
-/** The stored secret is not the one that the user began with. */
-export class Conflict extends Error {}
+const TOKEN = /(^|\/)(hv)?[sbr]\.[\w-]{24,}/;
+
+/** The stored secret is not the one that the user began with. `found` is null if there is none, and undefined if it cannot be read. */
+export class Conflict extends Error {
+  /** @param {Stored | null | undefined} found */
+  constructor(found) {
+    super("Somebody has changed this secret since you opened it. Reload the page to see it.");
+    this.found = found;
+  }
+}
 
 /**
  * Return true if a version has been deleted. A deletion time can also lie in the future.
  * @param {Version} version
  */
 export function isDeleted(version) {
-  return Boolean(version.deletion_time) && new Date(version.deletion_time) <= new Date();
+  return Boolean(version.deletion_time) && Date.parse(version.deletion_time) <= api.serverTime() + 2000;
+}
+
+/**
+ * Refuse a path into which the user seems to have pasted a token, because paths are not hashed in the audit log.
+ * @param {string} path
+ */
+export function refuseToken(path) {
+  if (TOKEN.test(path)) throw new Error("This looks like a token, not a path, so it was not sent.");
+}
+
+/**
+ * Return a text that is equal for two reads of an unchanged secret.
+ * @param {Stored | null} stored
+ */
+function state(stored) {
+  return JSON.stringify([stored?.data, stored?.metadata?.version]);
 }
 
 /** A secret, or a folder if `name` is empty or ends in a slash. */
@@ -40,12 +64,11 @@ export class Place {
    * @param {string} path
    */
   static async of(path) {
-    const mount = await api.read(`sys/internal/ui/mounts/${path}`).catch((error) => {
-      if (api.hasStatus(error, 403)) error.message = `No mount has the path ${path}, or your policies give you no access to it.`;
-      throw error;
-    });
-    if (!TYPES.includes(mount.type)) throw new Error(`${mount.path} is not a mount for secrets.`);
-    return new Place(mount.path, path.slice(mount.path.length), mount.options?.version === "2");
+    const mounts = (await api.read("sys/internal/ui/mounts")).secret;
+    const mount = Object.keys(mounts).find((one) => `${path}/`.startsWith(one));
+    if (!mount) throw new Error(`No mount has the path ${path}, or your policies give you no access to it.`);
+    if (!TYPES.includes(mounts[mount].type)) throw new Error(`${mount} is not a mount for secrets.`);
+    return new Place(mount, path.slice(mount.length), mounts[mount].options?.version === "2");
   }
 
   /** @param {string} name */
@@ -89,33 +112,50 @@ export class Place {
     return found && Object.entries(found.versions).map(([number, version]) => ({ ...version, version: Number(number) })).reverse();
   }
 
-  /**
-   * Store `data` if the secret is still `before`, and throw Conflict otherwise.
-   *
-   * Only KV version 2 checks and writes in one step. Elsewhere the secret is read first, if the token may.
-   * @param {Record<string, unknown>} data
-   * @param {Stored | null} before
-   */
-  async write(data, before) {
-    if (!this.versioned) {
-      const now = await api.orNull(this.read(), 403);
-      if (now && JSON.stringify(now) !== JSON.stringify(before)) throw new Conflict();
-      return api.request("POST", this.path, { body: data });
-    }
-    const body = { data, options: { cas: before?.metadata?.version ?? 0 } };
-    return api.request("POST", this.at("data"), { body }).catch((error) => {
-      throw api.hasStatus(error, 400) && /check-and-set parameter did not match/i.test(error.message) ? new Conflict() : error;
+  /** Return the newest version, null if there is none, or undefined if the token may not read it. */
+  readIfAllowed() {
+    return this.read().catch((error) => {
+      if (!api.hasStatus(error, 403)) throw error;
+      return undefined;
     });
   }
 
-  /** Delete the secret. In KV version 2, only its newest version is marked as deleted. */
-  delete() {
-    return api.request("DELETE", this.at("data"));
+  /**
+   * Store `data` if the secret is still `before`, and throw Conflict otherwise. If `before` is undefined, store it in any case.
+   *
+   * Check-and-set does not notice a deletion, and only KV version 2 has it, so the secret is read first.
+   * @param {Record<string, unknown>} data
+   * @param {Stored | null | undefined} before
+   */
+  async write(data, before) {
+    if (before !== undefined) {
+      const found = await this.readIfAllowed();
+      const differs = found === undefined ? !this.versioned : state(found) !== state(before);
+      if (differs && JSON.stringify(found?.data) === JSON.stringify(data)) return; // An earlier attempt has succeeded after all.
+      if (differs) throw new Conflict(found);
+    }
+    const options = before === undefined ? {} : { cas: before?.metadata?.version ?? 0 };
+    await api.request("POST", this.at("data"), { body: this.versioned ? { data, options } : data }).catch(async (error) => {
+      const lostRace = api.hasStatus(error, 400) && /check-and-set parameter did not match/i.test(error.message);
+      throw lostRace ? new Conflict(await this.readIfAllowed()) : error;
+    });
+  }
+
+  /**
+   * Delete the secret if it is still `before`. In KV version 2, only its newest version is marked as deleted.
+   * @param {Stored} before
+   */
+  async delete(before) {
+    const found = await this.read();
+    if (state(found) !== state(before)) throw new Conflict(found);
+    await api.request("DELETE", this.at("data"));
   }
 
   /** @param {number} version */
-  undelete(version) {
-    return api.request("POST", this.at("undelete"), { body: { versions: [version] } });
+  async undelete(version) {
+    await api.request("POST", this.at("undelete"), { body: { versions: [version] } });
+    // The server also reports success for a version that has been destroyed.
+    if (!(await this.read(version))?.data) throw new Error("This version has been destroyed, so it cannot be undeleted.");
   }
 
   /**
@@ -125,6 +165,8 @@ export class Place {
    * @returns {Promise<string>}
    */
   async wrap(version, wrapFor) {
+    // The server would wrap its response about a deleted version too.
+    if (!(await this.read(version))?.data) throw new Error("This secret has been deleted since you opened it.");
     const query = version ? { version: String(version) } : undefined;
     return (await api.request("GET", this.at("data"), { query, wrapFor })).wrap_info.token;
   }

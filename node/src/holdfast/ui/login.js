@@ -19,8 +19,10 @@ async function begin(token, fromLogin) {
 }
 
 /** @param {string} token */
-export function withToken(token) {
+export async function withToken(token) {
   if (!token) throw new Error("Enter a token.");
+  // Any request with a wrapping token would use it up.
+  if (await api.wrappedOrigin(token)) throw new Error('This token is for a shared secret. Choose "Open a shared secret" below.');
   return begin(token, false);
 }
 
@@ -32,7 +34,7 @@ export function withToken(token) {
  */
 function post(mount, path, body) {
   return api.request("POST", `auth/${mount}/${path}`, { body, token: "" }).catch((error) => {
-    if (api.hasStatus(error, 403, 404)) error.message += `. Check the mount path (${mount}), or try again later if you are locked out.`;
+    if (api.hasStatus(error, 403, 404)) error.message += `. The mount path (${mount}) may be wrong, or your account locked or disabled.`;
     throw error;
   });
 }
@@ -76,15 +78,9 @@ export async function finishAtCallback() {
   await begin(response.auth.client_token, true);
 }
 
-/** End the session. Return false if its token should have been revoked and is still valid. */
+/** End the session. Return false if its token should have been revoked, and the server has not confirmed that. */
 export async function signOut() {
   const { token, fromLogin } = session.current() ?? {};
   session.end();
-  if (!fromLogin) return true;
-  try {
-    await api.request("POST", "auth/token/revoke-self", { token, timeout: 10 });
-    return true;
-  } catch (error) {
-    return api.hasStatus(error, 403) && !(await api.accepts(token).catch(() => true));
-  }
+  return !fromLogin || api.request("POST", "auth/token/revoke-self", { token, timeout: 10 }).then(() => true, () => false);
 }

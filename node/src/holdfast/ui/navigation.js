@@ -33,11 +33,10 @@ export function route(left) {
 }
 
 /**
- * Show a page without asking about unsaved changes. By default, load the current page again.
+ * Show a page. By default, load the current page again.
  * @param {string} [address]
  */
 export function go(address = location.hash) {
-  guardChanges(() => false);
   if (address !== location.hash) history.pushState(null, "", address);
   dispatchEvent(new HashChangeEvent("hashchange"));
 }
@@ -52,7 +51,7 @@ export function guardChanges(changed) {
 
 /** Return true if the page has no unsaved changes, or the user gives them up. */
 export function mayLeave() {
-  return !hasChanges() || confirm("Leave this page and discard your changes?");
+  return !hasChanges() || confirm("Leave this page? Anything that you have not saved or copied will be lost.");
 }
 
 addEventListener("beforeunload", (event) => hasChanges() && event.preventDefault());

@@ -12,6 +12,8 @@ import * as session from "./session.js";
 /** The attributes of a field whose text the browser must not correct, remember or send to a spelling service. */
 export const VERBATIM = { spellcheck: "false", autocomplete: "off", autocapitalize: "off", autocorrect: "off" };
 
+export const HIDDEN = "••••••••••••";
+
 let hideStatus = 0;
 
 /**
@@ -167,7 +169,7 @@ export function hiddenValues(data) {
     /** @type {HTMLButtonElement} */
     const toggle = h("button", { type: "button", click: () => show(toggle.textContent === "Show") });
     const show = (/** @type {boolean} */ visible) => {
-      shown.textContent = visible ? asText(value) : "••••••••••••";
+      shown.textContent = visible ? asText(value) : HIDDEN;
       toggle.textContent = visible ? "Hide" : "Show";
       toggle.ariaLabel = `${toggle.textContent} ${name}`;
     };
@@ -209,7 +211,7 @@ export function links(entries, whenEmpty) {
   const list = h("ul", { class: "card links" });
   const filter = h("input", { type: "search", "aria-label": "Filter by name", placeholder: "Filter by name", ...VERBATIM, input: draw });
   function draw() {
-    const found = entries.filter(({ name }) => name.toLowerCase().includes(filter.value.toLowerCase()));
+    const found = entries.filter(({ name }) => name.toLowerCase().includes(filter.value.trim().toLowerCase()));
     const items = found.slice(0, SHOWN_LINKS).map(({ name, href, kind, note }) =>
       h("li", {}, h("a", { href, class: kind }, h("span", {}, name), note && h("small", {}, note))));
     const rest = found.length - items.length;

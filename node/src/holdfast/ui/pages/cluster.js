@@ -15,8 +15,7 @@ const PATHS = ["sys/storage/raft/autopilot/state", "sys/storage/raft/upgrade", "
 
 /** Read the cluster's state. Also return the paths that the token may not read, and the errors of the others. */
 async function observe() {
-  const leader = await api.request("GET", "sys/leader", { token: "", timeout: 10 });
-  const hasLeader = !leader.ha_enabled || Boolean(leader.leader_address);
+  const hasLeader = await api.hasLeader();
   /** @type {{denied: string[], errors: string[]}} */
   const { denied, errors } = { denied: [], errors: [] };
   const optional = (/** @type {string} */ path) => api.request("GET", path, { timeout: 10 }).catch((error) => {
@@ -34,7 +33,7 @@ async function observe() {
     hasLeader,
     autopilot: autopilot?.data ?? null,
     upgrade: upgrade?.data ?? null,
-    snapshotAge: saved === undefined ? null : saved ? Date.now() / 1000 - saved : Infinity,
+    snapshotAge: saved === undefined ? null : saved ? api.serverTime() / 1000 - saved : Infinity,
     disk: free === undefined ? null : { free, used: gauges.get("holdfast.storage.size_bytes") ?? 0 },
   };
   return { state, denied: denied.sort(), errors: [...new Set(errors)] };
@@ -45,7 +44,7 @@ function figures({ autopilot, snapshotAge, disk }) {
   const shown = [
     ["Leader", autopilot?.leader],
     ["Failure tolerance", autopilot && count(autopilot.failure_tolerance, "server")],
-    ["Last snapshot", snapshotAge === null ? null : snapshotAge === Infinity ? "Never" : ago(snapshotAge)],
+    ["Last snapshot", snapshotAge === null ? null : snapshotAge === Infinity ? "None" : ago(snapshotAge)],
     ["Free disk on this server", disk && size(disk.free)],
   ].filter(([, value]) => value);
   return h("dl", { class: "figures" }, shown.map(([name, value]) => h("div", { class: "card" }, h("dt", {}, name), h("dd", {}, value))));

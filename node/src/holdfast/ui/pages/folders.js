@@ -3,11 +3,11 @@
 
 import * as api from "../api.js";
 import { h } from "../dom.js";
-import { Place, TYPES } from "../kv.js";
+import { Place, TYPES, refuseToken } from "../kv.js";
 import { go, href } from "../navigation.js";
 import { VERBATIM, empty, form, heading, links } from "../widgets.js";
 import { breadcrumbs } from "./breadcrumbs.js";
-import { secretPage } from "./secret.js";
+import { otherSpelling, secretPage } from "./secret.js";
 
 /**
  * Create the field for typing a path, for users who may not list the folders above their secrets.
@@ -15,7 +15,11 @@ import { secretPage } from "./secret.js";
  */
 function pathForm(value) {
   const path = h("input", { value, "aria-label": "Path", placeholder: "Path of a secret or folder, such as secret/app", ...VERBATIM });
-  const open = () => go(href("secrets", path.value.trim().replace(/^\/+/, "")));
+  const open = async () => {
+    const typed = path.value.trim().replace(/^\/+/, "");
+    refuseToken(typed);
+    go(href("secrets", typed && (await Place.of(typed)).path)); // A password pasted here by mistake does not reach the address bar.
+  };
   return form(open, h("div", { class: "inline" }, path, h("button", {}, "Open")));
 }
 
@@ -57,13 +61,16 @@ export async function secretsPage({ path, query }) {
   if (!path) return mountsPage();
   const place = await Place.of(path);
   if (place.isFolder) return folderPage(place);
-  const newest = await api.orNull(place.read().then((stored) => ({ stored })), 403);
-  if (!newest?.stored && (await api.orNull(place.child("/").names(), 403))?.length) return folderPage(place.child("/"));
-  if (newest) return secretPage(place, newest.stored, Number(query.get("version")));
+  const newest = await place.readIfAllowed();
+  if (!newest) {
+    const below = await api.orNull(place.child("/").names(), 403);
+    if (below && (below.length || newest === undefined)) return folderPage(place.child("/"));
+  }
+  if (newest !== undefined) return secretPage(place, newest, Number(query.get("version")));
   return [
     breadcrumbs(place),
     heading(place.path),
     pathForm(place.path),
-    empty("You may not read this secret. That needs the capability read on ", h("code", {}, place.at("data")), "."),
+    empty("You may not read this secret. That needs the capability read on ", h("code", {}, place.at("data")), ".", otherSpelling(place)),
   ];
 }

@@ -68,6 +68,7 @@ export async function mePage() {
     facts([
       ["Signed in as", own.display_name],
       ["Time left", own.expire_time ? `${duration(own.ttl)}, until ${dateTime(own.expire_time)}` : "This token does not expire"],
+      ["Uses left", own.num_uses ? Math.max(own.num_uses, 0) : null],
       ["Policies", badges([...new Set([...(own.policies ?? []), ...(own.identity_policies ?? [])])].sort())],
       ["Entity", entity?.name ?? (own.entity_id || null)],
       ["Groups", entity && badges(await groupNames(entity.group_ids ?? []))],

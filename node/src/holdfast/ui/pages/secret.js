@@ -6,16 +6,28 @@ import { h } from "../dom.js";
 import { dateTime } from "../format.js";
 import { isDeleted } from "../kv.js";
 import { go, href } from "../navigation.js";
-import { actionButton, announce, badge, dialog, empty, form, heading, hiddenValues, table } from "../widgets.js";
+import { actionButton, announce, badge, dialog, empty, form, heading, hiddenValues, notice, table } from "../widgets.js";
 import { breadcrumbs } from "./breadcrumbs.js";
 import { shareDialog } from "./share.js";
 
 /** @import {Place, Stored, Version} from "../kv.js" */
 
-/** @param {Place} place */
-function deleteDialog(place) {
+/**
+ * Suggest a secret's path to a user who has entered its API path.
+ * @param {Place} place
+ */
+export function otherSpelling(place) {
+  const path = place.mount + place.name.replace(/^(data|metadata)\//, "");
+  return place.versioned && path !== place.path && [" Did you mean ", h("a", { href: href("secrets", path) }, path), "?"];
+}
+
+/**
+ * @param {Place} place
+ * @param {Stored} shown
+ */
+function deleteDialog(place, shown) {
   const remove = async () => {
-    await place.delete();
+    await place.delete(shown);
     announce("Deleted");
     go(href("secrets", place.versioned ? place.path : place.folder));
   };
@@ -52,7 +64,9 @@ export async function secretPage(place, newest, wanted) {
   const may = await api.permissions([place.at("data"), place.at("metadata"), place.at("undelete")]);
   const edit = (/** @type {string} */ label, version = 0) =>
     may(place.at("data"), newest ? "update" : "create") && h("a", { class: "button primary", href: href("edit", place.path, version) }, label);
-  if (!newest) return [breadcrumbs(place), heading(place.path, edit("Create it")), empty("There is no secret at this path.")];
+  if (!newest) {
+    return [breadcrumbs(place), heading(place.path, edit("Create it")), empty("There is no secret at this path.", otherSpelling(place))];
+  }
 
   const older = place.versioned && wanted > 0 && wanted !== newest.metadata?.version;
   const [stored, versions] = await Promise.all([
@@ -63,7 +77,7 @@ export async function secretPage(place, newest, wanted) {
   const errors = h("div", { class: "errors" });
   const undelete = (/** @type {number} */ version) => place.undelete(version).then(() => (announce("Undeleted"), go()));
   const buttons = data ? [
-    !older && may(place.at("data"), "delete") && h("button", { type: "button", click: () => deleteDialog(place) }, "Delete"),
+    !older && may(place.at("data"), "delete") && h("button", { type: "button", click: () => deleteDialog(place, newest) }, "Delete"),
     h("button", { type: "button", click: () => shareDialog(place, metadata?.version) }, "Share"),
     older ? edit("Restore this version", wanted) : edit("Edit"),
   ] : [
@@ -77,6 +91,7 @@ export async function secretPage(place, newest, wanted) {
     metadata && h("p", { class: "hint" }, `Version ${metadata.version}, saved ${dateTime(metadata.created_time)}. `,
       older && h("a", { href: href("secrets", place.path) }, "Show the newest version")),
     errors,
+    data && metadata?.deletion_time && notice("warning", `This version will be deleted on ${dateTime(metadata.deletion_time)}.`),
     data ? hiddenValues(data) : empty(absence),
     ...(versions ? versionTable(place, versions, metadata?.version ?? 0) : []),
   ];

@@ -4,7 +4,7 @@
 import * as api from "../api.js";
 import { fill, h } from "../dom.js";
 import { dateTime } from "../format.js";
-import { href } from "../navigation.js";
+import { guardChanges, href } from "../navigation.js";
 import { VERBATIM, copyable, dialog, field, form, heading, hiddenValues, notice, submit } from "../widgets.js";
 
 const LIFETIMES = { "10m": "10 minutes", "1h": "1 hour", "24h": "1 day", "168h": "7 days" };
@@ -38,9 +38,10 @@ export function shareDialog(place, version) {
 /**
  * Return the keys of a wrapped response. Anything but a KV version 2 secret is shown whole, because it can be read only once.
  * @param {any} response
+ * @param {string} path The API path that the response is from.
  */
-function keysOf({ data, auth }) {
-  const versioned = data?.data && data.metadata?.version && Object.keys(data).length === 2;
+function keysOf({ data, auth }, path) {
+  const versioned = path.includes("/data/") && data?.data && data.metadata?.destroyed === false && Object.keys(data).length === 2;
   return versioned ? data.data : { ...data, ...(auth && { auth }) };
 }
 
@@ -49,15 +50,16 @@ export function unwrapPage() {
   const input = h("input", { type: "password", required: true, "data-focus": true, ...VERBATIM });
   const open = async () => {
     const token = input.value.trim();
-    const origin = await api.orNull(api.request("POST", "sys/wrapping/lookup", { body: { token }, token: "" }), 400, 403);
+    const origin = await api.wrappedOrigin(token);
     if (!origin) throw new Error("This token has expired, is mistyped, or was opened already. If not by you, tell the sender.");
     const response = await api.request("POST", "sys/wrapping/unwrap", { token });
+    guardChanges(() => page.isConnected);
     page.className = "stack";
     fill(page,
       heading("Shared secret"),
-      h("p", { class: "hint" }, `From ${origin.data.creation_path}, shared ${dateTime(origin.data.creation_time)}.`),
+      h("p", { class: "hint" }, `From ${origin.creation_path}, shared ${dateTime(origin.creation_time)}.`),
       notice("warning", "Copy what you need now. This secret cannot be opened again."),
-      hiddenValues(keysOf(response ?? {})));
+      hiddenValues(keysOf(response ?? {}, origin.creation_path)));
     page.querySelector("button")?.focus();
   };
   const page = h("div", { class: "narrow" }, h("section", { class: "card panel" },

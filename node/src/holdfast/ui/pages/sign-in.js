@@ -5,7 +5,7 @@ import * as api from "../api.js";
 import { fill, h } from "../dom.js";
 import * as login from "../login.js";
 import { go, href } from "../navigation.js";
-import { VERBATIM, field, form, submit } from "../widgets.js";
+import { VERBATIM, field, form, notice, playbook, submit } from "../widgets.js";
 
 /** @param {HTMLInputElement} input */
 const mountOf = (input) => input.value.trim().replace(/^\/*(auth\/)?|\/+$/g, "");
@@ -62,6 +62,8 @@ const METHODS = [
 /** Return the sign-in page. It begins with the first method that has a mount with listing_visibility "unauth". */
 export async function signInPage() {
   const mounts = await api.read("sys/internal/ui/mounts", { token: "", timeout: 5 }).then((found) => found.auth, () => ({}));
+  const noLeader = !(await api.hasLeader().catch(() => true)) &&
+    notice("problem", h("p", {}, "The cluster has no leader, so nobody can sign in. An operator can find the cause:"), playbook("status"));
   const listed = (/** @type {string[]} */ types) =>
     types.flatMap((type) => Object.keys(mounts).filter((path) => mounts[path].type === type)).map((path) => path.slice(0, -1));
   const first = METHODS.find(({ types }) => listed(types).length) ?? METHODS[2];
@@ -71,6 +73,7 @@ export async function signInPage() {
     return h("label", {}, h("input", { type: "radio", name: "method", checked: method === first, change }), h("span", {}, method.name));
   });
   return h("div", { class: "narrow" },
+    noLeader,
     h("section", { class: "card panel" },
       h("h1", {}, "Sign in"), h("div", { class: "choices", role: "radiogroup", "aria-label": "Sign-in method" }, choices), place),
     h("p", { class: "hint" }, "Has somebody sent you a secret? ", h("a", { href: href("unwrap") }, "Open a shared secret")));

@@ -47,7 +47,15 @@ export function unsealPage(seal, left) {
     const body = { key: key.value.trim() };
     key.value = "";
     if (!/^[\w+/=]+$/.test(body.key)) throw new Error("This is not an unseal key. Enter one key, in base64 or hexadecimal.");
-    await api.request("POST", "sys/unseal", { body, token: "" }).finally(refresh);
+    const before = await api.request("GET", "sys/seal-status", { token: "" });
+    const after = await api.request("POST", "sys/unseal", { body, token: "" }).finally(refresh).catch(async (error) => {
+      const wasLast = api.hasStatus(error, 400, 500) && before.progress === before.t - 1;
+      if (wasLast && !(await api.request("GET", "sys/seal-status", { token: "" })).progress) {
+        error.message = `At least one of the keys is wrong, so every key holder must enter theirs again. ${error.message}`;
+      }
+      throw error;
+    });
+    if (after.sealed && after.progress && after.progress === before.progress) throw new Error("This key has been entered already.");
   };
   const other = withoutKeys(seal);
   const content = other ? [h("h1", {}, other[0]), h("p", {}, other[1]), playbook(other[2])] : [
