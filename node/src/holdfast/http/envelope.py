@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Any
 
-from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.eventloop.time_slice import TimeSlicer, free_in_slices
 from holdfast.http.message import Reply
 from holdfast.logical.numbers import Encoded, encode_line
 from holdfast.logical.numbers import encode as encode_json
@@ -27,19 +28,26 @@ def errors(status: int, *texts: str) -> Reply:
 
 
 async def encode_in_slices(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
-    """Encode a response like `encode`, but a long list of keys in steps, so that it does not block the event loop."""
+    """Encode a response like `encode`, but a long list and its `key_info` in steps, so as not to block the event loop."""
     keys = response.data.get("keys") if response is not None and response.data is not None else None
     if response is None or not isinstance(keys, list) or len(keys) <= _KEYS_PER_STEP:
         return encode(response, operation, request_id)
-    response.data = {**(response.data or {}), "keys": Encoded(_PLACEHOLDER)}
+    data = response.data or {}
+    long = {name: part for name, part in data.items() if name in ("keys", "key_info") and part}
+    response.data = data | dict.fromkeys(long, Encoded(_PLACEHOLDER))
     reply = encode(response, operation, request_id)
-    before, _, after = reply.body.partition(_PLACEHOLDER)
-    body = bytearray(before + b"[")
+    first, *others = reply.body.split(_PLACEHOLDER)
+    body = bytearray(first)
     with TimeSlicer() as rest:
-        for start in range(0, len(keys), _KEYS_PER_STEP):
-            body += encode_json(keys[start : start + _KEYS_PER_STEP])[1:-1] + b","
-            await rest()
-    body[-1:] = b"]" + after
+        for part, after in zip(long.values(), others, strict=True):
+            is_map = isinstance(part, dict)
+            items, brackets = (iter(part.items()), b"{}") if is_map else (iter(part), b"[]")
+            body += brackets[:1]
+            while piece := list(islice(items, _KEYS_PER_STEP // 10 if is_map else _KEYS_PER_STEP)):
+                body += encode_json(dict(piece) if is_map else piece)[1:-1] + b","
+                await rest()
+            body[-1:] = brackets[1:] + after
+    free_in_slices(long.get("key_info", {}))
     reply.body = body
     return reply
 

@@ -189,9 +189,11 @@ def test_thousands_of_requests_in_one_packet_do_not_block_the_loop(run: Run) -> 
     assert found == [f"a/{number}" for number in range(len(requests))]
 
 
-async def test_time_sliced_encoding_gives_the_same_response() -> None:
+@pytest.mark.parametrize("detailed", [None, 0, 25_001])
+async def test_time_sliced_encoding_gives_the_same_response(detailed: int | None) -> None:
     keys = [f"é{number}" for number in range(25_001)]
-    answer = Response({"keys": keys, "other": 1})
+    details = {} if detailed is None else {"key_info": {key: {"name": key} for key in keys[:detailed]}}
+    answer = Response({"keys": keys, "other": 1, **details})
     plain = encode(answer, Operation.LIST, "id")
     in_turns = await encode_in_slices(answer, Operation.LIST, "id")
     assert in_turns.body == plain.body
