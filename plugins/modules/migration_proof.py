@@ -175,9 +175,9 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     comparison = Comparison(old, new, expected, reader.now())
     differences = unreadable(survey) + comparison.differences
     if old.canaries and not module.check_mode:
-        failures = Canaries(reader.leader, module.params["run_id"]).failures()
-        differences += [difference("canary", name, problem) for name, problem in failures.items()]
-        comparison.counts["canary"] = 3 - len(failures)
+        faults = Canaries(reader.leader, module.params["run_id"]).faults(expected.dropped)
+        differences += [difference("canary", name, problem) for name, problem in faults.items() if problem]
+        comparison.counts["canary"] = sum(not problem for problem in faults.values())
     return conclude(
         differences,
         "the new cluster differs from the old one",

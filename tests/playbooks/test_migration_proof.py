@@ -23,7 +23,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from local_cluster import collections_path
-from single_server import HOLDFAST, SingleServer, until
+from single_server import HOLDFAST, Api, SingleServer, until
 
 sys.path.insert(0, str(collections_path()))
 
@@ -45,7 +45,7 @@ def product(program: str) -> str:
     return {"bao": "openbao"}.get(os.path.basename(program), os.path.basename(program))
 
 
-def call(server: SingleServer, path: str, body: object = None, method: str = "POST") -> Json:
+def call(server: Api, path: str, body: object = None, method: str = "POST") -> Json:
     response = server.request(method, path, body)
     assert response.ok, f"{path}: {response.text}"
     return response.json() if response.text else {}

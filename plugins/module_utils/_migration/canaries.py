@@ -49,11 +49,12 @@ class Canaries:
         )
         self.name = PREFIX + hashlib.sha256(run_id.encode()).hexdigest()[:12]
         self._approle, self._userpass = f"auth/{self.name}-approle", f"auth/{self.name}-userpass"
+        self._role, self._user = f"{self._approle}/role/{LOGIN}", f"{self._userpass}/users/{LOGIN}"
         self._policy, self._secret, self._other = f"sys/policies/acl/{self.name}", f"{self.name}/data/open", f"{self.name}/data/closed"
 
     def create(self, check_mode: bool) -> list[str]:
         """Create whatever is missing, and return its names."""
-        role, user = f"{self._approle}/role/{LOGIN}", f"{self._userpass}/users/{LOGIN}"
+        role, user = self._role, self._user
         grant = {"token_policies": [self.name], "token_no_default_policy": True, "token_ttl": "5m", "token_type": "service"}
         token = {"id": self._token, "policies": [self.name], "no_default_policy": True, "no_parent": True, "ttl": TOKEN_TTL}
         mounts, content = self._mounts(), {"data": {"value": self._value}}
@@ -106,23 +107,31 @@ class Canaries:
         """Return whether the canaries were created completely."""
         return self._find(self._secret).get("data") == {"value": self._value}
 
-    def failures(self) -> dict[str, str]:
-        """Log in with each canary, and return what went wrong, by the canary's name. The tokens of these logins are revoked."""
+    def faults(self, dropped: t.Collection[str]) -> dict[str, str]:
+        """Log in with each canary, and return what went wrong or "", by the canary's name. The tokens of these logins are revoked.
+
+        `dropped` has the API paths of the users and roles that have not moved, for example because they require MFA.
+        """
         logins = {
-            "AppRole": (f"{self._approle}/login", {"role_id": self._role_id, "secret_id": self._secret_id}),
-            "user": (f"{self._userpass}/login/{LOGIN}", {"password": self._password}),
+            "AppRole": (self._role, f"{self._approle}/login", {"role_id": self._role_id, "secret_id": self._secret_id}),
+            "user": (self._user, f"{self._userpass}/login/{LOGIN}", {"password": self._password}),
         }
         found = {"token": self._fault(self._token)}
-        for name, (path, body) in logins.items():
+        for name, (stored, path, body) in logins.items():
+            if stored in dropped:
+                continue
             try:
                 auth = self._as(None).put(path, body).body.get("auth") or {}
             except ApiError as exc:
                 found[name] = f"cannot log in (status {exc.status})"
                 continue
+            if auth.get("mfa_requirement"):  # The server has accepted the credentials.
+                found[name] = ""
+                continue
             found[name] = self._fault(auth["client_token"]) if auth.get("client_token") else "gets no token"
             with contextlib.suppress(ApiError):  # It expires within minutes anyway.
                 self._leader.put("auth/token/revoke-accessor", {"accessor": auth.get("accessor")})
-        return {name: fault for name, fault in found.items() if fault}
+        return found
 
     def _fault(self, token: str) -> str:
         client = self._as(token)

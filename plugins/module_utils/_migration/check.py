@@ -11,11 +11,12 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables, templates
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import POLICIES, is_versioned, mounts_of, policy_names
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Json, Reader
 
 DEFAULT_TTL_S = 768 * 3600
+MAX_LISTED = 10
 NEEDS = {
     "auth/token/accessors/": ("list", "sudo"),
     "auth/token/create": ("update", "sudo"),
@@ -35,6 +36,11 @@ def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
         words = re.finditer(f'"({"|".join(tables.OPENBAO_UNKNOWN_CAPABILITIES)})"', listed[0])
         found += [(listed.start() + word.start(), word[1]) for word in words]
     return [(text.count("\n", 0, place) + 1, word) for place, word in sorted(found)]
+
+
+def _listed(names: t.Sequence[str]) -> str:
+    """Return the first few names, and the number of the others."""
+    return ", ".join(sorted(names)[:MAX_LISTED]) + (f" and {len(names) - MAX_LISTED} more" if len(names) > MAX_LISTED else "")
 
 
 def token_refusal(reader: Reader) -> str:
@@ -66,8 +72,12 @@ class Check:
         self._server(seal)
         if (reader.product, self._to) == ("vault", "openbao"):
             self._plugins()
-            self._policies(policies)
+            texts = self._texts(policies)
+            self._policies(texts)
+            self._templates(texts, templates.Values(reader, mounts))
             self._mounts(mounts)
+        if reader.is_earlier_holdfast:
+            self._ignored_templates(self._texts(policies))
         files = [device["options"].get("file_path") or device["options"].get("path") for device in self._file_devices()]
         return {
             "ok": not self._refusals,
@@ -121,9 +131,37 @@ class Check:
                     f"mounts, and run: vault plugin deregister{version} {plugin['type']} {plugin['name']}"
                 )
 
-    def _policies(self, names: t.Sequence[str]) -> None:
-        for name, policy in zip(names, self._reader.each(lambda name: self._reader.get(POLICIES + name), names)):
-            for line, word in unknown_to_openbao(policy["policy"]):
+    def _texts(self, names: t.Sequence[str]) -> dict[str, str]:
+        return dict(zip(names, self._reader.each(lambda name: self._reader.get(POLICIES + name)["policy"], names)))
+
+    def _ignored_templates(self, texts: t.Mapping[str, str]) -> None:
+        if names := [name for name, text in texts.items() if templates.used_in(text)]:
+            self._refusals.append(
+                f"holdfast {self._reader.node.version} ignores rules with identity templates, and the new cluster would apply them. "
+                f"Remove them from these policies until after the move: {_listed(names)}."
+            )
+
+    def _templates(self, texts: t.Mapping[str, str], values: templates.Values) -> None:
+        for name, text in texts.items():
+            for template, denies in templates.used_in(text).items():
+                if owners := values.rejected(template):
+                    fact = f"OpenBao ignores the rules with {template} in the policy {name} for a value with /, * or +: {_listed(owners)}."
+                    if denies:
+                        self._refusals.append(f"{fact} One of them is a deny rule, so change the value or the policy.")
+                    else:
+                        self._notes.append(
+                            f"{fact} To keep them, set the policy's allow_slashes_in_identity_templates or "
+                            "allow_wildcards_in_identity_templates after the move."
+                        )
+                if denies and (logins := values.set_at_login(template)):
+                    self._refusals.append(
+                        f"A deny rule of the policy {name} needs the alias_metadata of {_listed(logins)}, which OpenBao ignores. Change "
+                        "the policy, or remove that setting."
+                    )
+
+    def _policies(self, texts: t.Mapping[str, str]) -> None:
+        for name, text in texts.items():
+            for line, word in unknown_to_openbao(text):
                 self._refusals.append(
                     f"The policy {name} has {word} in line {line}. OpenBao cannot parse that, and would fail every request of its "
                     "tokens. Remove it from the policy."

@@ -69,6 +69,8 @@ def _comparable(principal: Json) -> Json:
     found = {**principal, "policies": _usable(principal.get("policies"))}
     if "aliases" in principal:
         return {**found, "aliases": [stable(alias) for alias in principal["aliases"] or ()]}
+    if principal.get("type") == "external" and not principal.get("alias"):  # It loses each entity at that one's next login.
+        found["member_entity_ids"] = None
     return {**found, "alias": stable(principal.get("alias") or {})}
 
 
@@ -114,7 +116,8 @@ class Survey:
         try:
             return self._reader.keys(folder)
         except Unreadable as exc:
-            self.unreadable[folder] = exc.reason
+            if not (exc.status == 404 and folder in tables.NOT_IN_EARLIER_HOLDFAST and self._reader.is_earlier_holdfast):
+                self.unreadable[folder] = exc.reason
             return []
 
     def _add(self, kind: str, name: str, values: Json, verbatim: Json | None = None, **more: t.Any) -> None:
@@ -207,7 +210,12 @@ class Survey:
         policies = [*(values.get("policies") or ()), *inherited]
         named = {policy: self._paths[policy] for policy in policies if self._paths.get(policy)}
         paths = sorted({path for paths in named.values() for path in paths})
-        allowed = self._look_up("sys/capabilities-accessor", {"accessor": accessor, "paths": paths}) if paths else {}
+        try:
+            allowed = self._look_up("sys/capabilities-accessor", {"accessor": accessor, "paths": paths}) if paths else {}
+        except Unreadable as exc:
+            if not (entity and exc.status == 400 and exc.says("invalid token")):
+                raise
+            allowed = {}  # OpenBao and Vault respond so if the entity is disabled or deleted.
         if allowed is None:
             return
         common = {path: sorted(set(allowed.get(path) or ()) - set(tables.UNCOMMON_CAPABILITIES)) or ["deny"] for path in paths}

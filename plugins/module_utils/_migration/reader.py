@@ -18,6 +18,8 @@ from urllib.parse import quote
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import HOLDFAST_WITH_IDENTITY
+from ansible_collections.holdfast.raft.plugins.module_utils._products import version_numbers
 
 Json = t.Mapping[str, t.Any]
 T = t.TypeVar("T")
@@ -59,6 +61,11 @@ class Reader:
         self._pool.shutdown()
         for connection in self._connections:
             connection.close()
+
+    @property
+    def is_earlier_holdfast(self) -> bool:
+        """Return whether the server is a holdfast without identity and token roles."""
+        return self.product == "holdfast" and version_numbers(self.node.version) < version_numbers(HOLDFAST_WITH_IDENTITY)
 
     def now(self) -> float:
         """Return the server's time, which decides what has expired."""

@@ -77,6 +77,7 @@ AUTH_METHODS: t.Mapping[str, t.Sequence[Listing]] = {
 VOLATILE: t.Mapping[str, t.Collection[str]] = {
     "mount": ("uuid", "running_plugin_version", "running_sha256", "deprecation_status"),
     "token": ("id", "ttl", "issue_time", "last_renewal", "last_renewal_time"),
+    "entity": ("group_ids", "direct_group_ids", "inherited_group_ids"),  # Each group lists its members.
     "group": ("modify_index", "parent_group_ids"),  # The latter may name deleted groups. Each parent lists its members.
     "alias": ("mount_path", "mount_type", "local", "merged_from_canonical_ids"),  # Its mount may stay behind.
     "role": ("last_vault_rotation", "next_vault_rotation"),
@@ -91,6 +92,9 @@ LACKS_KINDS: t.Mapping[str, t.Collection[str]] = {
     "openbao": (),
     "vault": (),
 }
+# The first version of holdfast with identity and token roles, and the lists that earlier versions do not serve.
+HOLDFAST_WITH_IDENTITY = "0.3.0"
+NOT_IN_EARLIER_HOLDFAST = ("auth/token/roles/", "identity/entity/id/", "identity/group/id/")
 # Fields that a product does not have. A field that restricts a login must never be listed, so that its loss is a difference.
 _ONLY_VAULT = ("alias_metadata", "last_updated_by")
 LACKS_FIELDS: t.Mapping[str, t.Collection[str]] = {

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from holdfast.auth.records import SECOND
 from holdfast.convert.encoding import decompressed, parse_time, time_text
@@ -14,7 +14,7 @@ from holdfast.protobuf import Message, number, part
 
 # The folders of the buckets, below the data of the identity mount.
 ENTITIES, GROUPS, LOCAL_ALIASES = "packer/buckets/", "packer/group/buckets/", "packer/local-aliases/buckets/"
-_TYPES = {ENTITIES: "type.googleapis.com/identity.Entity", GROUPS: "type.googleapis.com/identity.Group"}
+_TYPES = {ENTITIES: "Entity", GROUPS: "Group", LOCAL_ALIASES: "LocalAliases"}
 ROOT_NAMESPACE = "root"
 
 
@@ -68,10 +68,10 @@ def decode_group(stored: Message) -> tuple[Group, list[str], list[str]]:
     return group, stored.texts(4), stored.texts(5)
 
 
-def encode_entity(entity: Entity) -> bytes:
-    """Return the message for an entity."""
+def encode_entity(entity: Entity, local: Collection[str] = ()) -> bytes:
+    """Return the message for an entity, without its aliases in the mounts whose accessors are in `local`."""
     return b"".join((
-        *(part(1, _alias(alias, entity.id)) for alias in entity.aliases),
+        *(part(1, _alias(alias, entity.id)) for alias in entity.aliases if alias.mount_accessor not in local),
         _texts(2, entity.id),
         _texts(3, entity.name),
         _pairs(4, entity.metadata),
@@ -83,6 +83,12 @@ def encode_entity(entity: Entity) -> bytes:
         number(11, entity.disabled),
         _texts(12, ROOT_NAMESPACE),
     ))  # fmt: skip
+
+
+def encode_local_aliases(entity: Entity, local: Collection[str]) -> bytes:
+    """Return the message for an entity's aliases in the mounts whose accessors are in `local`, or b"" if it has none."""
+    aliases = [alias for alias in entity.aliases if alias.mount_accessor in local]
+    return b"".join(part(1, _alias(alias, entity.id) + number(13, 1)) for alias in aliases)
 
 
 def encode_group(group: Group, parents: Iterable[str], entities: Iterable[str]) -> bytes:
@@ -105,10 +111,12 @@ def encode_group(group: Group, parents: Iterable[str], entities: Iterable[str]) 
 
 
 def buckets(folder: str, messages: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Return the uncompressed buckets by key, given the messages of all entities or all groups by ID."""
+    """Return the uncompressed buckets by key, given all messages of one folder by ID."""
     found = defaultdict(list)
     for item_id, message in messages.items():
-        item = _texts(1, item_id) + part(2, _texts(1, _TYPES[folder]) + part(2, message))
+        item = _texts(1, item_id) + part(
+            2, _texts(1, f"type.googleapis.com/identity.{_TYPES[folder]}") + part(2, message)
+        )
         found[_bucket_key(folder, item_id)].append(part(2, item))
     return {key: _texts(1, key) + b"".join(parts) for key, parts in found.items()}
 

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from functools import partial
 
 import msgspec
@@ -15,7 +15,7 @@ from holdfast.convert.stores import Stores
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.identity import records
 from holdfast.identity.profile import Profile
-from holdfast.identity.records import PREFIX, REVISION, Entity, Group, Principal
+from holdfast.identity.records import EXTERNAL, PREFIX, REVISION, Entity, Group, Principal
 from holdfast.protobuf import Message
 
 _ENFORCEMENTS = "sys/login-mfa/enforcement/"
@@ -90,6 +90,19 @@ class Identity:
         if exists and group_id not in self._parents[member_id]:
             self._parents[member_id].append(group_id)
 
+    def empty_groups_without_alias(self) -> dict[str, str]:
+        """Remove the entities from external groups that have no alias, and return such a group's name by entity ID.
+
+        OpenBao and Vault do that at an entity's next login, and holdfast when the alias is deleted.
+        """
+        stale = {group.id for group in self.groups.values() if group.type == EXTERNAL and not group.aliases}
+        removed = {}
+        for entity_id in self.entities:
+            for group_id in stale.intersection(self._parents[entity_id]):
+                self._parents[entity_id].remove(group_id)
+                removed[entity_id] = self.groups[group_id].name
+        return removed
+
     def write_own(self, stores: Stores) -> None:
         """Write the identity store of holdfast."""
         salted = partial(salted_id, stores.read(SALT_KEY))
@@ -102,17 +115,24 @@ class Identity:
         for key, value in entries.items():
             stores.put(PREFIX + key, value)
 
-    def write_foreign(self, stores: Stores, prefix: str) -> None:
-        """Write the identity store of OpenBao or Vault below `prefix`."""
+    def write_foreign(self, stores: Stores, prefix: str, local: Collection[str]) -> None:
+        """Write the identity store of OpenBao or Vault below `prefix`. `local` has the accessors of the local mounts."""
         members = defaultdict(list)
         for entity_id in self.entities:
             for group_id in self._parents[entity_id]:
                 members[group_id].append(entity_id)
-        entities = {one.id: foreign.encode_entity(one) for one in self.entities.values()}
+        entities = {one.id: foreign.encode_entity(one, local) for one in self.entities.values()}
+        aliases = {
+            one.id: found for one in self.entities.values() if (found := foreign.encode_local_aliases(one, local))
+        }
         groups = {
             one.id: foreign.encode_group(one, self._parents[one.id], members[one.id]) for one in self.groups.values()
         }
-        for folder, messages in ((foreign.ENTITIES, entities), (foreign.GROUPS, groups)):
+        for folder, messages in (
+            (foreign.ENTITIES, entities),
+            (foreign.LOCAL_ALIASES, aliases),
+            (foreign.GROUPS, groups),
+        ):
             for key, value in foreign.buckets(folder, messages).items():
                 stores.put(prefix + key, value)
 
@@ -131,10 +151,10 @@ class Identity:
             found += [parent for parent in self._parents[known] if parent not in found]
         return found
 
-    def template_values(self) -> Iterator[dict[str, str]]:
-        """Yield the values of the identity templates for each entity."""
+    def profiles(self) -> Iterator[Profile]:
+        """Yield each entity with its groups."""
         for entity in self.entities.values():
-            yield Profile(entity, [self.groups[group_id] for group_id in self._lineage(entity.id)[1:]]).values
+            yield Profile(entity, [self.groups[group_id] for group_id in self._lineage(entity.id)[1:]])
 
     def same_names(self) -> Iterator[str]:
         """Yield a description of each two entities, groups or aliases whose names differ at most in case."""

@@ -16,6 +16,7 @@ from holdfast.auth.approle.store import ROLES, SALT, Role, accessor_key, role_id
 from holdfast.auth.records import Record
 from holdfast.auth.token import roles as token_roles
 from holdfast.auth.token.records import ROLE_PREFIX
+from holdfast.convert import templates
 from holdfast.convert.move import Move
 from holdfast.convert.products import VAULT
 from holdfast.core.login import lockout
@@ -23,7 +24,7 @@ from holdfast.core.mounts.entry import MountEntry
 from holdfast.storage.types import ABSENT
 
 _BATCH_TYPES = (2, 4)  # The stored numbers of batch and default-batch.
-_HARMLESS = ("alias_metadata",)  # Fields that holdfast ignores, and that restrict nothing.
+_HARMLESS = ("alias_metadata",)  # Fields that holdfast ignores, and that restrict nothing by themselves.
 _USER_FIELDS = {*userpass.SETTINGS.new(), "PasswordHash", "Password"}
 _ROLE_FIELDS = {*roles.new({}), "bound_cidr_list"}
 _TOKEN_ROLE_FIELDS = {*token_roles.new(""), *_HARMLESS}
@@ -46,7 +47,7 @@ def settings_problem(move: Move, mount: MountEntry, record: Record, known: Colle
     binds = record.get("token_strictly_bind_ip") and mount.type in move.source.binds_address
     if binds and mount.type not in move.target.binds_address:
         return f"{move.target.title} does not enforce its token_strictly_bind_ip"
-    return move.unknown_settings(record, {*known, *_HARMLESS})
+    return templates.alias_metadata_problem(move, mount, record) or move.unknown_settings(record, {*known, *_HARMLESS})
 
 
 def _login_problem(move: Move, mount: MountEntry, alias: str, record: Record, known: Collection[str]) -> str:
@@ -128,7 +129,8 @@ def convert_token_roles(move: Move) -> None:
 def _token_role_problem(move: Move, role: Record) -> str:
     if move.outward and role["token_no_default_policy"] and not token_roles.lists_policies(role):
         return f"{move.target.title} ignores token_no_default_policy in a role that lists no policies"
-    return move.unknown_settings(role, _TOKEN_ROLE_FIELDS)
+    problem = templates.alias_metadata_problem(move, move.mounts["auth/token/"], role)
+    return problem or move.unknown_settings(role, _TOKEN_ROLE_FIELDS)
 
 
 def convert_lockouts(move: Move) -> None:

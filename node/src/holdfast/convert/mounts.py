@@ -25,9 +25,10 @@ _ALIASES = {"generic": "kv"}
 _PLUGIN_FIELDS = ("plugin_version", "running_plugin_version", "running_sha256")
 # The records that every identity store has, and those of its entities and groups.
 _PLAIN_IDENTITY = re.compile(
-    r"packer/|casesensitivity$|oidc_tokens/(named_keys/default$|public_keys/)"
+    r"packer/(group/|local-aliases/)?buckets/|casesensitivity$|oidc_tokens/(named_keys/default$|public_keys/)"
     r"|oidc_provider/(assignment/allow_all|provider/default)$"
 )
+_IDENTITY_TOKENS = ("oidc_tokens/", "oidc_provider/")
 # Storage keys and settings of OpenBao's engines that Vault would ignore or misread.
 _OPENBAO_KEYS = {"jwt": ("cel/",), "oidc": ("cel/",), "pki": ("cel/",), "ssh": ("config/issuer/",)}
 _OPENBAO_SETTINGS = re.compile(rb'"(token_strictly_bind_ip|soft_deleted)":true')
@@ -71,20 +72,25 @@ def _identity(move: Move, mount: MountEntry) -> None:
     if stripped:
         report.notes.append(f"These lose the policy {' or '.join(RESERVED_POLICIES)}: {listed(stripped)}.")
     if move.outward:
-        identity.write_foreign(stores, mount.data)
+        identity.write_foreign(stores, mount.data, {one.accessor for one in move.mounts.values() if one.local})
         return
     if same := listed(identity.same_names()):
         report.problems.append(
             f"holdfast ignores case in names, and cannot tell these apart: {same}; rename, merge or delete one of each, "
             "and save a new snapshot"
         )
+    move.lost_groups = identity.empty_groups_without_alias()
     identity.write_own(stores)
-    keys = stores.unclaimed(mount.data)
-    if count := sum(not _PLAIN_IDENTITY.match(key, len(mount.data)) for key in keys):
+    staying = {one.accessor for one in move.left_mounts.values()}
+    if frozen := listed(one.name for one in identity.groups.values() if any(map(one.alias_at, staying))):
+        report.notes.append(
+            f"No login will update the members of these external groups, because their auth method stays behind: {frozen}."
+        )
+    stores.drop(*(key for key in stores.unclaimed(mount.data) if _PLAIN_IDENTITY.match(key, len(mount.data))))
+    if count := sum(stores.drop_below(mount.data + folder) for folder in _IDENTITY_TOKENS):
         report.left_behind["identity-tokens"] = (
             f"The settings for identity tokens and for being an OIDC provider ({count} stored records)."
         )
-    stores.drop(*keys)
 
 
 def _role_method(move: Move, mount: MountEntry) -> None:

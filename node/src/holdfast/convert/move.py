@@ -23,6 +23,7 @@ class Move:
     - `mounts`, `left_mounts`: the secrets engines and auth methods that move and that do not, by API path.
     - `policies`: the rules of each policy, including those with identity templates.
     - `identity`: the entities, groups and MFA enforcements of the source.
+    - `lost_groups`: for each entity that has left a group in the conversion, the name of that group.
     - `aliases`: the name of each user or role ID, by mount accessor and the name under which holdfast locks it out.
     - `batch_issuers`: the API paths of the mounts, roles and users that issue batch tokens.
     """
@@ -36,6 +37,7 @@ class Move:
     left_mounts: dict[str, MountEntry] = field(default_factory=dict)
     policies: dict[str, list[Rule]] = field(default_factory=dict)
     identity: Identity = field(default_factory=Identity)
+    lost_groups: dict[str, str] = field(default_factory=dict)
     aliases: dict[tuple[str, str], str] = field(default_factory=dict, repr=False)
     batch_issuers: list[str] = field(default_factory=list)
 

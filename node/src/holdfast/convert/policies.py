@@ -11,12 +11,13 @@ from collections.abc import Iterator
 from holdfast.api.table import router
 from holdfast.auth import settings
 from holdfast.auth.token.entry import WRAPPING
+from holdfast.convert import templates
 from holdfast.convert.encoding import unix_time
 from holdfast.convert.move import Move
-from holdfast.convert.products import VAULT
+from holdfast.convert.products import OPENBAO, VAULT
 from holdfast.convert.report import listed
 from holdfast.core.paths import Paths
-from holdfast.core.policy import hcl, templates
+from holdfast.core.policy import hcl
 from holdfast.core.policy.acl import Acl, Permission, Rule
 from holdfast.core.policy.parser import all_rules
 from holdfast.core.policy.store import DEFAULT_POLICY, PREFIX
@@ -24,14 +25,12 @@ from holdfast.hcl import syntax
 
 _API = "sys/policies/acl/"
 _CASELESS = re.compile(r"(?:sys/policy|sys/policies/acl|auth/.+/(?:role|users|login))/[^+]")
-_CHOSEN_VALUE = re.compile(r"\{\{[^}]*(?:\.name\s*\}|metadata\.)")  # A template whose value is not a generated ID.
-_OWN_ENTITY = "identity/entity/name/{{identity.entity.name}}"  # The default policy lets each entity read this.
 _ALIASED = {item.name for item in settings.PARAMETERS} | {"ttl", "meta", "secret_id_bound_cidrs"}
 
 
 def convert(move: Move) -> None:
     """Move all policies, record their rules in `move`, and refuse those that the target would read differently."""
-    stores, paths = move.stores, router().paths
+    stores, paths, stored = move.stores, router().paths, {}
     for key in stores.unclaimed(PREFIX):
         name, record = key.removeprefix(PREFIX), stores.record(key)
         text, expires = record.get("Raw") or "", unix_time(record.get("Expiration"))
@@ -51,13 +50,16 @@ def convert(move: Move) -> None:
                 f"the policy {name} cannot move to {move.target.title} ({problem}); change or delete it, and save a new "
                 "snapshot"
             )
+        if move.target is OPENBAO:
+            record |= templates.settings(move.policies.get(name, ()))
+        stored[name] = record
         if move.inward:
             stores.carry(key)
         else:
             stores.put_record(key, {**record, "Raw": text, "Version": 2, "Templated": "{{" in text})
         move.report.moves["policies"] += 1
     _report_differences(move, paths)
-    _report_templates(move)
+    templates.report(move, stored)
 
 
 def _is_built_in(text: str) -> bool:
@@ -80,7 +82,11 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
     if move.target is VAULT and (repeated := _repeated_attribute(text)):
         yield f"a block sets {repeated} twice"
     if not move.involves_holdfast:  # Only the paths with templates matter then.
-        move.policies[name] = [Rule(path, False, False, Permission(frozenset())) for path, _ in blocks if "{{" in path]
+        move.policies[name] = [
+            Rule(path, False, False, Permission(frozenset({*(body.get("capabilities") or ()), body.get("policy", "")})))
+            for path, body in blocks
+            if "{{" in path
+        ]
         return
     rules = all_rules(text, paths)
     move.policies[name] = [rule for _, rule in rules]
@@ -137,22 +143,6 @@ def _depends_on_spelling(rule: Rule, paths: Paths) -> bool:
     return (any(permission.denied.values()) or not limited.isdisjoint(_ALIASED)) and any(
         _overlap(rule, Rule(prefix, True, False, permission)) for prefix in paths.built_in
     )
-
-
-def _report_templates(move: Move) -> None:
-    """Ask for consent if a template's value with a slash or a wildcard could give a client other paths than before."""
-    rules = [(name, rule) for name, found in move.policies.items() for rule in found if move.serves(rule)]
-    rules = [(name, rule) for name, rule in rules if _CHOSEN_VALUE.search(rule.path)]
-    if move.target is VAULT:
-        names = {name for name, rule in rules if rule.path != _OWN_ENTITY}
-        effect = "In Vault, a template value with /, * or + widens a rule to other paths"
-    else:
-        names, rules = set(), [(name, rule) for name, rule in rules if rule.path != _OWN_ENTITY]
-        effect = f"Some entities have template values with /, * or +, which {move.target.title} treats differently"
-    for values in move.identity.template_values() if rules else ():
-        names.update(name for name, rule in rules if templates.is_unsafe(rule, values))
-    if names:
-        move.report.left_behind["template-values"] = f"{effect}. These policies are affected: {listed(names)}."
 
 
 def _report_differences(move: Move, paths: Paths) -> None:

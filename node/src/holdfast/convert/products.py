@@ -34,7 +34,7 @@ class Product:
 HOLDFAST = Product(
     "holdfast", "holdfast", has_mfa=False, binds_address=("approle", "userpass", "jwt", "oidc", "kubernetes")
 )
-OPENBAO = Product("openbao", "OpenBao", binds_address=("userpass",))
+OPENBAO = Product("openbao", "OpenBao", binds_address=("userpass", "jwt", "oidc", "kubernetes"))
 VAULT = Product(
     "vault",
     "Vault",

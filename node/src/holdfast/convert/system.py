@@ -67,7 +67,7 @@ RULES = (
     Rule((RAFT_TLS_KEY, LEADER_KEY, "core/leader/", "core/lock", "core/initialize-lock", "raftchunking/"), NEVER),
     Rule(("autopilot/", "core/raft/autopilot/state", "core/cluster/local/name", "core/cluster/feature-flags"), NEVER),
     Rule((*FORMAT_MARKERS.values(), VERSIONS, "core/moved/", "core/status/self-init"), NEVER),
-    Rule(("sys/metrics/", "sys/counters/", "sys/billing/"), NEVER),
+    Rule(("sys/metrics/", "sys/counters/", "sys/billing/", "sys/activation-flags"), NEVER),
     Rule(("core/wrapping/jwtkey", "core/sscGenCounter/", "core/group-policy-application-mode"), TO_VAULT),
     Rule(("sys/quotas/config", "sys/quotas/default_rate_limit_exempt_paths_toggle"), TO_VAULT),
     # What operators have set up.

@@ -103,6 +103,8 @@ def _foreign_problem(move: Move, stored: Record, entry: TokenEntry) -> str:
     entity = move.identity.entity(entry.entity_id)
     if entry.entity_id and entity is None:
         return "its entity has been deleted"
+    if entity is not None and entity.id in move.lost_groups:
+        return f"its entity leaves the external group {move.lost_groups[entity.id]}, which has no alias"
     login = mount if mount is not None and mount.table == "auth" and mount.type != "token" else None
     needs_mfa = move.identity.needs_mfa(login, entity)
     return move.unknown_settings(stored, foreign_tokens.FIELDS) or (move.mfa_reason if needs_mfa else "")
