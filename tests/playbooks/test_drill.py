@@ -404,13 +404,18 @@ def test_an_upgrade_of_vault_is_rehearsed(tmp_path: pathlib.Path) -> None:
     assert "mount agent-registry/" in report["upgrade"]["added"]
 
 
-@gate
-def test_a_local_cluster_of_0_2_rehearses_its_upgrade_on_a_standby(tmp_path: pathlib.Path) -> None:
+def release_0_2_archive(home: pathlib.Path) -> str:
+    """Build the archive of holdfast 0.2.0 from this checkout's history."""
     sources = subprocess.run(["git", "archive", RELEASE_0_2, "node", "roles"], cwd=ROOT, capture_output=True, check=False)
     if sources.returncode:
         pytest.skip("this checkout lacks the history with the release 0.2.0")
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=sources.stdout, check=True)
-    cluster = LocalCluster(tmp_path / "state", holdfast_archive(tmp_path))
+    subprocess.run(["tar", "-x", "-C", home], input=sources.stdout, check=True)
+    return holdfast_archive(home)
+
+
+@gate
+def test_a_local_cluster_of_0_2_rehearses_its_upgrade_on_a_standby(tmp_path: pathlib.Path) -> None:
+    cluster = LocalCluster(tmp_path / "state", release_0_2_archive(tmp_path))
     try:
         cluster.play("build")
         assert "Save a snapshot with the playbook snapshot" in cluster.play("drill", fails=True).output

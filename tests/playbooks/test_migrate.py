@@ -12,6 +12,7 @@ import typing as t
 import live_server
 import pytest
 from migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
+from test_drill import release_0_2_archive
 
 Clusters = t.Callable[..., Pair]
 ONE_KEY = {"holdfast_secret_shares": 1, "holdfast_secret_threshold": 1}
@@ -126,6 +127,39 @@ def test_a_difference_puts_the_old_cluster_back(clusters: Clusters, old: str, ne
     assert "out of service" in pair.run(*BUILD, fails=True)
     pair.run("holdfast.raft.clean", "-e", "holdfast_clean=production")
     assert [name for name in ("migration", "out-of-service") if (pair.new.home / name).exists()] == []
+
+
+@pytest.fixture(scope="module")
+def release_0_2(tmp_path_factory: pytest.TempPathFactory) -> str:
+    """Build the archive of holdfast 0.2.0."""
+    return release_0_2_archive(tmp_path_factory.mktemp("release"))
+
+
+@pytest.mark.live
+@pytest.mark.gate
+@pytest.mark.parametrize("new", ["holdfast", "live"])
+def test_holdfast_0_2_moves(clusters: Clusters, release_0_2: str, new: str) -> None:
+    pair = clusters("holdfast", new, holdfast_node_archive=release_0_2, **ONE_KEY)
+    pair.build()
+    assert pair.old.call("GET", "sys/health")["version"] == "0.2.0"
+    pair.old.call("POST", "auth/userpass/login/ann", password=VALUE)
+    pair.old.call("POST", "sys/policies/acl/own", policy='path "app/data/{{identity.entity.id}}" { capabilities = ["read"] }')
+    assert "Remove them from these policies until after the move: own" in pair.run(*MOVE, fails=True)
+    pair.old.call("DELETE", "sys/policies/acl/own")
+    assert "equal in both clusters" in pair.run(*MOVE)
+    pair.assert_serving(pair.new)
+    pair.run(*BACK)
+    pair.assert_serving(pair.old)
+
+
+@pytest.mark.gate
+def test_a_move_into_holdfast_0_2_is_refused(clusters: Clusters, release_0_2: str) -> None:
+    pair = clusters("holdfast", "holdfast", **ONE_KEY)
+    pair.new.variables["holdfast_node_archive"] = release_0_2
+    pair.build()
+    assert "production runs holdfast 0.2.0, and a migration needs 0.3.0 or later" in pair.run(*MOVE, fails=True)
+    assert not (pair.new.home / "migration").exists()
+    pair.assert_serving(pair.old)
 
 
 @pytest.mark.live

@@ -10,12 +10,15 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import HOLDFAST_WITH_IDENTITY
+from ansible_collections.holdfast.raft.plugins.module_utils._products import version_numbers
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
 
 Cases = t.Iterable[t.Tuple[object, str]]
+OLDEST_SOURCE = "0.2.0"  # Earlier versions of holdfast have no auth methods for the canaries.
 REBUILD = "Remove it with the playbook clean, and build it again"
 
 
@@ -120,6 +123,19 @@ def cluster_error(plan: Plan, info: ModuleResult) -> str:
         ),
     )
     return _first(cases)
+
+
+def version_error(old: Plan, new: Plan, infos: t.Sequence[ModuleResult]) -> str:
+    """Check that no server has a version of holdfast that is too old. `infos` are the results of raft_info for both clusters."""
+    upgrade = "Upgrade it with the playbook upgrade"
+    return _first(
+        (
+            node["product"] == "holdfast" and version_numbers(node["version"]) < version_numbers(oldest),
+            f"The cluster {plan.name} runs holdfast {node['version']}, and a migration needs {oldest} or later there. {advice}",
+        )
+        for plan, info, oldest, advice in zip((old, new), infos, (OLDEST_SOURCE, HOLDFAST_WITH_IDENTITY), (upgrade, REBUILD))
+        for node in info["nodes"]
+    )
 
 
 class Facts(t.NamedTuple):

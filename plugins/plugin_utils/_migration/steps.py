@@ -70,7 +70,7 @@ class Migration:
         api = restore.restore(new, clusters.on_new, {})["api"]
         token = {**token_of(new), "token_file": api["token_file"], "token_command": api["token_command"]}
         infos = [clusters.on_old("raft_info", True, probe=False), clusters.on_new("raft_info", True, probe=False, **token)]
-        _refuse(rules.cluster_error(old, infos[0]) or rules.cluster_error(new, infos[1]))
+        _refuse(rules.cluster_error(old, infos[0]) or rules.cluster_error(new, infos[1]) or rules.version_error(old, new, infos))
         seal_key = new.seal_key or None
         stored = clusters.on_old("raft_info", True, probe=False, token="", token_file=clusters.keys, token_command=[])
         facts = rules.Facts(
