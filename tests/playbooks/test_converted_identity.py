@@ -22,6 +22,7 @@ from test_migration_proof import (
     VALUE,
     Json,
     call,
+    certificate,
     differences,
     enable_jwt,
     jwt_login,
@@ -305,6 +306,22 @@ def test_openbao_keeps_a_role_that_binds_the_address(tmp_path: pathlib.Path) -> 
         call(old, "auth/approle/role/r", {"token_strictly_bind_ip": True})
         assert dropped(move(old, new)) == {"auth/approle/role/r"}
         assert call(new, "auth/token/lookup", {"token": jwt_login(new)["client_token"]})["data"]["bound_cidrs"] == ["127.0.0.1"]
+
+
+@pytest.mark.slow
+def test_the_report_names_settings_with_which_logins_would_change(tmp_path: pathlib.Path) -> None:
+    with started(HOLDFAST, tmp_path) as server:
+        settings = {
+            "no-ca": {"kubernetes_host": server.url},
+            "no-issuer": {"kubernetes_host": server.url, "kubernetes_ca_cert": certificate(), "disable_iss_validation": False},
+            "complete": {"kubernetes_host": server.url, "kubernetes_ca_cert": certificate()},
+            "no-secret": {"oidc_discovery_url": server.url, "oidc_client_id": "a", "skip_jwks_validation": True},
+        }
+        for mount, config in settings.items():
+            enable(server, mount, "kubernetes" if "kubernetes_host" in config else "oidc")
+            call(server, f"auth/{mount}/config", config)
+        notes = " ".join(dry_run(server, "openbao")["notes"])
+    assert [mount for mount in settings if f"auth/{mount}/" not in notes] == ["complete"]
 
 
 @live

@@ -377,6 +377,7 @@ def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
         restore(new, old, after.read_bytes())
         check_each_change(new, path, json.loads(done.stdout), names)
         call(new, "auth/jwt/role/r", {**JWT_ROLE, "bound_subject": "job"})
+        # A renewal must not take the entity out of its external group.
         renewed = call(new, "auth/token/renew", {"token": names["jwt_token"]})["auth"]
         assert call(new, "auth/token/lookup-accessor", {"accessor": renewed["accessor"]})["data"]["identity_policies"] == ["app"]
         login = jwt_login(new)

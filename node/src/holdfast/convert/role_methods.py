@@ -61,15 +61,31 @@ def convert(move: Move, mount: MountEntry) -> None:
 
 
 def _convert_config(move: Move, mount: MountEntry) -> None:
-    config = move.stores.record(mount.data + CONFIG)
-    if mount.type == _KUBERNETES:
+    config, is_kubernetes = move.stores.record(mount.data + CONFIG), mount.type == _KUBERNETES
+    if is_kubernetes:
         config.setdefault("disable_iss_validation", False)  # Versions without this setting always check the issuer.
-        complete = config.get("ca_cert") and config.get("token_reviewer_jwt")
-        if move.inward and not (complete or config.get("disable_local_ca_jwt")):
-            move.report.notes.append(
-                f"holdfast does not read the files of a pod. If {mount.prefix} relies on them, set its "
-                "kubernetes_ca_cert and token_reviewer_jwt."
-            )
+    target, complete = move.target.title, config.get("ca_cert") and config.get("token_reviewer_jwt")
+    notes = (
+        (
+            is_kubernetes and move.inward and not (complete or config.get("disable_local_ca_jwt")),
+            f"holdfast does not read the files of a pod. If {mount.prefix} relies on them, set its kubernetes_ca_cert "
+            "and token_reviewer_jwt.",
+        ),
+        (
+            is_kubernetes and move.outward and not config.get("ca_cert"),
+            f"Unless {target} runs in a pod, nobody can log in at {mount.prefix} until you set its kubernetes_ca_cert.",
+        ),
+        (
+            is_kubernetes and not (config["disable_iss_validation"] or config.get("issuer")),
+            f"{mount.prefix} validates the issuer but names none. holdfast then demands kubernetes/serviceaccount, and "
+            "OpenBao and Vault accept any. Set its issuer or disable_iss_validation.",
+        ),
+        (
+            move.outward and config.get("oidc_client_id") and not config.get("oidc_client_secret"),
+            f"In {target}, nobody can log in with a browser at {mount.prefix} until you set its oidc_client_secret.",
+        ),
+    )
+    move.report.notes += (note for applies, note in notes if applies)
     move.stores.put_record(mount.data + CONFIG, config)
 
 
