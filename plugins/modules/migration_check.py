@@ -13,7 +13,7 @@ version_added: 0.3.0
 description:
   - Reads the old cluster through its API, and changes nothing. The task succeeds even if there are RV(refusals).
   - From Vault to OpenBao, where no snapshot is converted, this is the whole report. It finds external plugins, policies that OpenBao
-    cannot parse, and mounts and database connections of types that OpenBao lacks.
+    cannot parse, templated rules that it would ignore, and mounts and database connections of types that OpenBao lacks.
   - In every direction it checks what no snapshot shows, which is the storage, the edition, the servers' TTL settings and the task's token.
   - The result can be passed to M(holdfast.raft.migration_proof) as its report.
 author:

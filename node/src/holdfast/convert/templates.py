@@ -54,7 +54,7 @@ def _foreign_values(profile: Profile) -> dict[str, str]:
     for group in profile.groups:
         for place in (f"groups.ids.{group.id}", *(() if "." in group.name else (f"groups.names.{group.name}",))):
             owners[place] = group.id, group.name, {"metadata": group.metadata}
-    values = {}
+    values: dict[str, str] = {}
     for place, (identifier, name, maps) in owners.items():
         values |= {f"identity.{place}.id": identifier, f"identity.{place}.name": name}
         values |= {f"identity.{place}.{label}.{key}": found[key] for label, found in maps.items() for key in found}
