@@ -23,7 +23,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from local_cluster import collections_path
-from single_server import HOLDFAST, SingleServer, until
+from single_server import HOLDFAST, Api, SingleServer, until
 
 sys.path.insert(0, str(collections_path()))
 
@@ -45,7 +45,7 @@ def product(program: str) -> str:
     return {"bao": "openbao"}.get(os.path.basename(program), os.path.basename(program))
 
 
-def call(server: SingleServer, path: str, body: object = None, method: str = "POST") -> Json:
+def call(server: Api, path: str, body: object = None, method: str = "POST") -> Json:
     response = server.request(method, path, body)
     assert response.ok, f"{path}: {response.text}"
     return response.json() if response.text else {}
@@ -377,6 +377,7 @@ def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
         restore(new, old, after.read_bytes())
         check_each_change(new, path, json.loads(done.stdout), names)
         call(new, "auth/jwt/role/r", {**JWT_ROLE, "bound_subject": "job"})
+        # A renewal must not take the entity out of its external group.
         renewed = call(new, "auth/token/renew", {"token": names["jwt_token"]})["auth"]
         assert call(new, "auth/token/lookup-accessor", {"accessor": renewed["accessor"]})["data"]["identity_policies"] == ["app"]
         login = jwt_login(new)
