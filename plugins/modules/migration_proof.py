@@ -132,7 +132,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.compariso
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
 
-MAX_RETURNED, MAX_IN_MESSAGE = 1000, 10
+MAX_RETURNED = 1000
+MAX_IN_MESSAGE = 10
 
 
 def unreadable(survey: Survey) -> list[dict[str, str]]:

@@ -10,8 +10,8 @@ from holdfast.identity.records import Alias, Entity, Group, Principal
 from holdfast.identity.store import IdentityStore
 
 Json = dict[str, Any]
-AuthMount = Callable[[str], tuple[str, str] | None]
-"""A function that returns the API path and the type of the auth method with an accessor, or None."""
+AuthMount = Callable[[str], tuple[str, str, bool] | None]
+"""A function that returns the API path, the type and the `local` flag of the auth method with an accessor, or None."""
 
 
 class Shown:
@@ -29,7 +29,9 @@ class Shown:
     def alias_summary(self, alias: Alias, owner: Principal) -> Json:
         """Return an alias for a list."""
         maps = {"metadata": alias.metadata or None, "custom_metadata": alias.custom_metadata or None}
-        return {**self._place(alias), **maps, "canonical_id": owner.id, "local": False}
+        mount = self._auth_mount(alias.mount_accessor)
+        local = isinstance(owner, Entity) and mount is not None and mount[2]
+        return {**self._place(alias), **maps, "canonical_id": owner.id, "local": local}
 
     def alias(self, alias: Alias, owner: Principal) -> Json:
         """Return all fields of an alias."""

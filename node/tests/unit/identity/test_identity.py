@@ -505,3 +505,11 @@ async def test_a_large_group_changes_in_small_transactions(cluster: Any, monkeyp
     assert [(await cluster.call("DELETE", path))[0] for _ in range(2)] == [503, 204]
     assert not [key for key in await cluster.stored(PREFIX) if "group" in key or "members" in key]
     assert max(sizes) < MAX_KEYS + 10
+
+
+@pytest.mark.parametrize("local", [True, False])
+async def test_an_alias_is_local_if_its_auth_method_is(site: Site, local: bool) -> None:
+    await site.post("sys/auth/people", type="userpass", local=local)
+    accessor = (await site.get("sys/auth"))["people/"]["accessor"]
+    alias = await site.post("identity/entity-alias", name="ann", mount_accessor=accessor)
+    assert (await site.get(f"identity/entity-alias/id/{alias['id']}"))["local"] is local

@@ -188,9 +188,11 @@ class UnsealedState:
         )
 
     def _identity_paths(self, _: Mount) -> IdentityPaths:
-        def auth_mount(accessor: str) -> tuple[str, str] | None:
+        def auth_mount(accessor: str) -> tuple[str, str, bool] | None:
             found = self.mounts.by_accessor(accessor)
-            return (found.entry.prefix, found.entry.type) if found and found.entry.table == "auth" else None
+            if found is None or found.entry.table != "auth":
+                return None
+            return found.entry.prefix, found.entry.type, found.entry.local
 
         check_format = partial(require_format, self._cluster, IDENTITY_FORMAT, "an entity or group")
         return IdentityPaths(self.identities, auth_mount, check_format)
