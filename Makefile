@@ -221,7 +221,8 @@ test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_B
 	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --tb=short --durations=12 -m "$(LIVE_TESTS)" tests/live \
 	  tests/playbooks/test_stored_keys.py tests/playbooks/test_fakes.py tests/playbooks/test_monitoring.py tests/playbooks/test_migration_proof.py tests/playbooks/test_converter.py \
 	  tests/playbooks/test_diagnosis.py tests/playbooks/test_configuration.py tests/playbooks/test_scheduled_job.py \
-	  tests/playbooks/test_stored_snapshots.py tests/playbooks/test_drill.py tests/playbooks/test_migrate.py $(LIVE_SEQUENCES)
+	  tests/playbooks/test_stored_snapshots.py tests/playbooks/test_drill.py tests/playbooks/test_migrate.py \
+	  tests/playbooks/test_converted_identity.py $(LIVE_SEQUENCES)
 
 .PHONY: sim
 sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes

@@ -102,7 +102,7 @@ def _run_and_exit(name: str, request: bytes, environment: Values, directory: str
                 os.chdir(directory)
                 _run(name, request)
             except SystemExit as exc:
-                status = 1 if exc.code else 0
+                status = int(bool(exc.code))
             except BaseException:  # Ansible reports this text as the module's failure.
                 traceback.print_exc()
     finally:

@@ -28,7 +28,8 @@ def browser() -> t.Iterator[Browser]:
 def standby(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Server]:
     """Provide a standby of a cluster in which only the provider's group staff gives access, and only to one's own folder."""
     with cluster_with_ui(tmp_path_factory.mktemp("cluster"), 3) as cluster:
-        server = next(one for one in cluster.running() if one is not cluster.leader())
+        leader = cluster.leader()
+        server = min(cluster.running(), key=lambda one: one is leader)
         callback = f"{server.address}/ui/vault/auth/corp/sso/oidc/callback"
         with oidc_provider.provider([callback]) as provider:
             write(server, "sys/auth/corp/sso", type="oidc", config={"listing_visibility": "unauth"})

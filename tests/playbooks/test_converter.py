@@ -101,8 +101,8 @@ def test_random_secrets_are_the_same_after_a_move_out_and_in(through: str, tmp_p
     choose = random.Random(through)
     with started(HOLDFAST, tmp_path / "old") as old, started(HOLDFAST, tmp_path / "new") as new:
         names = fill(old)
-        paths = ["/".join(quote(part) for part in choose.choices(ODD, k=choose.randint(1, 3))) for _ in range(15)]
-        for _ in range(200):
+        paths = ["/".join(quote(part) for part in choose.choices(ODD, k=choose.randint(1, 3))) for _path in range(15)]
+        for _step in range(200):
             bodies = {
                 "data": {"data": {choose.choice(ODD): choose.choice([None, 2**60 + 1, 0.1, "<&>", [1, {}], choose.choice(ODD)])}},
                 "metadata": {"max_versions": choose.randint(0, 4), "custom_metadata": {"k": choose.choice(ODD)}},

@@ -67,7 +67,7 @@ def test_stored_results_give_the_tables(reported: tuple[list[str], pathlib.Path]
 
 def test_the_bars_are_proportional_to_the_rates(reported: tuple[list[str], pathlib.Path]) -> None:
     chart = ElementTree.parse(reported[1] / "throughput.svg")
-    widths = [int(bar.attrib["width"]) for bar in chart.findall("{*}rect")[2:]]  # The first two are the legend.
+    widths = [int(shape.attrib["width"]) for shape in chart.findall("{*}rect")[2:]]  # The first two are the legend.
     assert [width / widths[0] * 1800 for width in widths] == pytest.approx([1800, 1000, 390, 100, 900, 450], abs=5)
     assert "A & B" in [text.text for text in chart.findall("{*}text")]
 
