@@ -224,7 +224,8 @@ def _route(path: str, handlers: Mapping[Operation, Handler], summary: str, *para
 
 ROUTES = (
     _route("configuration", {_READ: _configuration}, "List the servers of the cluster."),
-    _route("remove-peer", {_UPDATE: _remove}, "Remove a server from the cluster.", *_REMOVE),
+    # Removing the leader moves leadership, and a standby then stops waiting for the old leader's response.
+    replace(_route("remove-peer", {_UPDATE: _remove}, "Remove a server from the cluster.", *_REMOVE), repeatable=True),
     _route("promote", {_UPDATE: _promote}, "Make a permanent non-voter a voter.", *_SERVER),
     _route("demote", {_UPDATE: _demote}, "Make a voter a permanent non-voter.", *_SERVER),
     _route(

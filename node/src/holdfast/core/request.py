@@ -163,6 +163,7 @@ class BaseRoute(PathSpec[Callable[[C, Request], Awaitable[Response | None]]], Ge
     - `unauthenticated_by`: the listener setting that removes the need for a token (only with `ServedBy.HERE`).
     - `mounted`: whether the path belongs to a mount, whose own routes supply the details.
     - `after_failure`: advice that is appended to the errors of every 5xx response.
+    - `repeatable`: whether a standby may send a write again if the leader's response was lost.
     """
 
     served_by: ServedBy = ServedBy.LEADER
@@ -181,6 +182,7 @@ class BaseRoute(PathSpec[Callable[[C, Request], Awaitable[Response | None]]], Ge
     unauthenticated_by: str = ""
     mounted: bool = False
     after_failure: str = ""
+    repeatable: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -78,8 +78,8 @@ class SingleUseBody:
 async def send_to_leader(context: Context, request: Request, local: Local) -> Reply:
     """Forward a complete request to the leader. `local` runs it here if this server has become the leader.
 
-    Wait up to `context.election_wait` seconds for a leader, and as long again if that leader is lost. A read is then
-    retried. For any other request, raise OutcomeUnknown.
+    Wait up to `context.election_wait` seconds for a leader, and as long again if that leader is lost. A read or a
+    repeatable write is then retried. For any other request, raise OutcomeUnknown.
     """
 
     async def ask(cluster: HighAvailability, time_left: float) -> Reply:
@@ -169,7 +169,7 @@ async def _run_on_leader(
             if spent():
                 raise ApiError(503, _MOVED) from None
         except OutcomeUnknown:
-            if request.method not in _READS:
+            if request.method not in _READS and not (request.route and request.route.repeatable):
                 raise
             if loop.time() >= end:
                 raise ApiError(

@@ -176,7 +176,8 @@ async def test_forwarded_requests_cannot_reach_local_endpoints(serve: Any) -> No
         assert (reply[0], leader.core.calls) == (404, [])
 
 
-async def test_a_read_whose_response_was_lost_is_retried(serve: Any) -> None:
+@pytest.mark.parametrize(("method", "path"), [("GET", "secret/x"), ("POST", "sys/storage/raft/remove-peer")])
+async def test_a_repeatable_request_whose_response_was_lost_is_retried(serve: Any, method: str, path: str) -> None:
     async with serve() as leader, serve(cluster=FakeCluster(), election_wait=5) as standby:
 
         async def lost_once(head: bytes, body: Body) -> tuple[bytes, Body]:
@@ -187,7 +188,7 @@ async def test_a_read_whose_response_was_lost_is_retried(serve: Any) -> None:
 
         standby.context.cluster.link = lost_once
         standby.core.answer = lambda request: StandbyError()
-        assert (await (await standby.connect()).ask("GET", "/v1/secret/x")).status == 200
+        assert (await (await standby.connect()).ask(method, f"/v1/{path}")).status == 200
 
 
 async def test_forwarded_reads_and_writes_when_the_leader_freezes(serve: Any) -> None:
