@@ -36,7 +36,7 @@ async def encode_in_slices(response: Response | None, operation: Operation | Non
     long = {name: part for name, part in data.items() if name in ("keys", "key_info") and part}
     response.data = data | dict.fromkeys(long, Encoded(_PLACEHOLDER))
     reply = encode(response, operation, request_id)
-    first, *others = reply.body.split(_PLACEHOLDER)
+    first, *others = bytes(reply.body).split(_PLACEHOLDER)
     body = bytearray(first)
     with TimeSlicer() as rest:
         for part, after in zip(long.values(), others, strict=True):
@@ -46,7 +46,8 @@ async def encode_in_slices(response: Response | None, operation: Operation | Non
             while piece := list(islice(items, _KEYS_PER_STEP // 10 if is_map else _KEYS_PER_STEP)):
                 body += encode_json(dict(piece) if is_map else piece)[1:-1] + b","
                 await rest()
-            body[-1:] = brackets[1:] + after
+            body[-1:] = brackets[1:]  # Replaces the last comma.
+            body += after
     free_in_slices(long.get("key_info", {}))
     reply.body = body
     return reply
