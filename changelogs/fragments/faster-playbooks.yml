@@ -3,3 +3,5 @@
 minor_changes:
   - playbooks - tasks on the controller no longer start a Python process, connections are reused, and holdfast servers join in parallel.
   - server - a leader no longer waits 3 seconds for a successor when the other servers are stopping too.
+bugfixes:
+  - raft_unseal - no longer fails when a seal migration ends just before the keys are submitted to a holdfast server.

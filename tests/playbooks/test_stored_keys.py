@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import os
 import pathlib
@@ -20,8 +21,10 @@ from single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal, until
 sys.path.insert(0, str(collections_path()))
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import present_state
 from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import metadata
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
@@ -220,3 +223,13 @@ def test_a_key_file_encrypted_with_ansible_vault_works(tmp_path: pathlib.Path) -
         )
         assert "which would replace it, is not" in output
         assert (server.keys.read_bytes(), server.makes_a_root_token(shares)) == (encrypted, True)
+
+
+@pytest.mark.parametrize(("seal", "stays_sealed"), [("shamir", False), ("static", True)])
+def test_a_seal_migration_may_end_just_before_the_keys_are_submitted(seal: str, stays_sealed: bool, tmp_path: pathlib.Path) -> None:
+    with started(HOLDFAST, seal, tmp_path) as server:
+        server.request("PUT", "sys/seal")
+        client = Client(server.url, Settings(token=server.token, given=(server.url,)))
+        outdated = dataclasses.replace(read_node(client), migrates=True)
+        unseal.submit(client, outdated, server.shares())
+        assert read_node(client).sealed is stays_sealed

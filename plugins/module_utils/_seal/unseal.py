@@ -25,6 +25,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 # The errors with which Vault, OpenBao and holdfast reject a wrong key. Other errors are not caused by the keys.
 WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")
 
+NOT_MIGRATING = "no seal migration is in progress"  # holdfast's error for a key that is submitted with `migrate`.
+
 SHAMIR = "shamir"
 OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unseals only when it is restarted"
 
@@ -82,11 +84,16 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
         )
     if afresh:
         client.put("sys/unseal", {"reset": True})
-    for share in shares:
+    for position, share in enumerate(shares):
         try:
             answer = client.put("sys/unseal", {"key": share, **({"migrate": True} if node.migrates else {})})
         except ApiError as exc:
             if exc.says(SEAL_MIGRATION_ERROR):
+                return
+            if node.migrates and exc.says(NOT_MIGRATING) and not (now := read_node(client)).migrates:
+                # A sealed holdfast server receives the leader's changes, so the migration can end at any moment.
+                if takes_shares(now):
+                    add(client, now, shares[position:])
                 return
             if exc.status not in (400, 500):
                 raise
