@@ -30,7 +30,7 @@ FAST = {"performance_multiplier": "1", "autopilot_reconcile_interval": "1s", "au
 class Server:
     """A server that stores its data in `place` and uses the certificate there."""
 
-    def __init__(self, place: pathlib.Path, node_id: str) -> None:
+    def __init__(self, place: pathlib.Path, node_id: str, tuning: t.Mapping[str, str] | None = None) -> None:
         self.place, self.node_id = place / node_id.replace("/", "-"), node_id
         sockets = [socket.create_server(("127.0.0.1", 0)) for _socket in range(2)]
         self.api, cluster = (item.getsockname()[1] for item in sockets)
@@ -43,7 +43,7 @@ class Server:
         tls = {"tls_cert_file": str(place / "server.pem"), "tls_key_file": str(place / "server.key")}
         listener = {"address": f"127.0.0.1:{self.api}", "cluster_address": self.address, **tls}
         configuration = {
-            "storage": {"raft": {"path": str(self.place / "data"), "node_id": node_id, **FAST}},
+            "storage": {"raft": {"path": str(self.place / "data"), "node_id": node_id, **(tuning or FAST)}},
             "listener": {"tcp": listener},
             "api_addr": self.url,
             "cluster_addr": f"https://{self.address}",

@@ -27,7 +27,8 @@ def keys(bao: Bao, name: str) -> str:
 
 def built(bao: Bao, name: str, key: str = "") -> Server:
     """Build a single-server cluster. If `key` is given, seal it with that transit key on the server `keeper`."""
-    server = bao.servers[name] = Server(bao.place, name)
+    # Autopilot keeps its default intervals. Vault 2.0.1 can deadlock if a restore stops autopilot just as an interval ends.
+    server = bao.servers[name] = Server(bao.place, name, {"performance_multiplier": "1"})
     if key:
         path = server.place / "config.json"
         token = json.loads((bao.place / "keeper.json").read_text())["root_token"]
