@@ -157,14 +157,15 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     except RaftError as exc:
         exc.args = (f"Nothing was configured: {exc}",)
         raise
-    for warning in job.warnings:
-        _module.warn(module, warning)
-    if not module.check_mode:
-        try:
+    try:
+        if not module.check_mode:
             job.apply(changes)
-        except RaftError as exc:
-            exc.details.update(outcome(job.done))
-            raise
+    except RaftError as exc:
+        exc.details.update(outcome(job.done))
+        raise
+    finally:
+        for warning in job.warnings:
+            _module.warn(module, warning)
     result = outcome(changes if module.check_mode else job.done)
     verb = "would be " if module.check_mode else ""
     counts = "".join(f", {len(result[what])} {verb}{what}" for what in ("written", "deleted") if result[what])

@@ -329,3 +329,20 @@ def test_the_playbook_applies_the_example_of_the_manual(server: SingleServer) ->
         assert "would delete everything below auth/userpass/users" in refusal
     assert "it must be a list of entries" in server.play("configure", "-e", '{"holdfast_config": {"path": "a"}}', fails=True)
     assert "1 deleted" in server.play("configure", "-e", "holdfast_confirm=holdfast", holdfast_config=[absent("sys/mounts/apps")])
+
+
+def test_the_type_of_a_bound_claim_is_corrected(server: SingleServer) -> None:
+    mount = entry("sys/auth/claims", type="jwt")
+    for claims in ({"project": 22, "protected": True, "ref": [1]}, {"project": "22", "protected": "true", "ref": ["1"]}):
+        settles(server, mount, entry("auth/claims/role/job", role_type="jwt", user_claim="sub", bound_claims=claims))
+        assert server.request("GET", "auth/claims/role/job").json()["data"]["bound_claims"] == claims
+
+
+def test_the_servers_warnings_are_shown(server: SingleServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr(api_objects.QuietModule, "warn", lambda _module, text: warnings.append(text))
+    role = entry("auth/warns/role/long", token_max_ttl="10000h")
+    apply(server, entry("sys/auth/warns", type="approle"), role)
+    expected = server.request("PUT", role["path"], role["data"]).json()["warnings"]
+    assert expected
+    assert warnings == [f"auth/warns/role/long: {text}" for text in expected]

@@ -127,9 +127,9 @@ def check_spelling(client: Client, entry: Entry) -> None:
             raise RaftError(f"{entry.path} has no field {name}; check its spelling")
 
 
-def write(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> None:
-    """Write all fields of an entry, because some paths reset the fields that are left out."""
+def write(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> list[str]:
+    """Write all fields of an entry, because some paths reset the fields that are left out. Return the server's warnings."""
     if identity.kind_of(entry):
         identity.write(client, entry, table)
-    else:
-        request(waiter, lambda: client.put(escaped(entry.path), entry.body))
+        return []
+    return list(request(waiter, lambda: client.put(escaped(entry.path), entry.body)).body.get("warnings") or ())

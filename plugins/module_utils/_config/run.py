@@ -193,7 +193,7 @@ class Run:
     def _send(self, change: Change) -> None:
         entry = change.entry
         if entry.present:
-            objects.write(self.client, self.waiter, entry, self._table)
+            self.warnings += [f"{entry.path}: {text}" for text in objects.write(self.client, self.waiter, entry, self._table)]
         else:
             objects.request(self.waiter, lambda: self.client.delete(escaped(entry.path)))
         self.done.append(change)

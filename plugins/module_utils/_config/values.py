@@ -51,6 +51,8 @@ def same(name: str, wanted: t.Any, actual: t.Any) -> bool:
         return _same_items(name, wanted, actual)
     if isinstance(actual, dict):
         given = _mapping(wanted)
+        if name == "bound_claims":  # Servers store it unchanged, and a claim matches only a value of its own type.
+            return given == actual
         return given is not None and _same_mapping(given, actual)
     return _same_text(name, wanted, str(actual))
 

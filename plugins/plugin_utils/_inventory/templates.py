@@ -48,6 +48,8 @@ def _reason(error: AnsibleError) -> str:
     if not (found and isinstance(error, AnsibleUndefinedVariable)):
         return "cannot be templated: check its syntax, its filters and lookups, and the Ansible Vault password"
     missing = found[1] or found[2]
+    if missing == "identity":
+        return "it needs identity, which is undefined: mark the text with !unsafe if its template is meant for the server"
     return "" if missing in LATER else f"it needs {missing}, which is undefined: define that, or correct its name"
 
 

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.slow
         ("build", {"holdfast_seal": {"transit": {"token": "planted", "address": "{{ nested.address }}"}}}, "it needs address, which"),
         ("build", {"holdfast_environment": {"A": "planted {{ 1 | no_such_filter }}"}}, "cannot be templated"),
         ("build", {"holdfast_node_log_level": "{{ indirect }}"}, "it needs lost, which is undefined"),
+        ("build", {"holdfast_node_log_level": "{{ identity.entity.id }}"}, "it needs identity, which is undefined: mark the text with"),
     ],
 )
 def test_a_variable_that_cannot_be_templated_is_refused(
