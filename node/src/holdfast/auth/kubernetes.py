@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import logging
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -24,7 +25,11 @@ from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.remote.client import RemoteError, TlsMaterial, TlsMaterialError
 from holdfast.remote.service import Service, is_url
+from holdfast.telemetry.rate_limit import RateLimitedLog
+from holdfast.telemetry.redact import MASK
 
+_LOG = RateLimitedLog(logging.getLogger("holdfast.auth"))
+_MAX_REASON_CHARS = 300
 _REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews"
 _ACCOUNT = "system:serviceaccount:"
 _NAMES, _NAMESPACES = "bound_service_account_names", "bound_service_account_namespaces"
@@ -117,7 +122,7 @@ class Kubernetes(RoleMethod):
     async def _review(self, config: Record, token: str, audiences: list[Any]) -> dict[str, Any]:
         """Return what Kubernetes says about a token. Raises ApiError."""
         if self._known is None or self._known[0] != config["ca_cert"]:
-            self._known = config["ca_cert"], Service(config["ca_cert"])
+            self._known = config["ca_cert"], Service(config["ca_cert"], "kubernetes_ca_cert")
         spec = {"token": token, **({"audiences": audiences} if audiences else {})}
         body = json.dumps({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": spec}).encode()
         reviewer = config["token_reviewer_jwt"].strip() or token
@@ -151,6 +156,8 @@ class Kubernetes(RoleMethod):
         user = review.get("user") or {}
         username, uid = str(user.get("username")), str(user.get("uid") or "")
         if review.get("authenticated") is not True or not username.startswith(_ACCOUNT) or not uid:
+            reason = str(review.get("error") or "it is not a service account's token").replace(token, MASK)
+            _LOG.line("Kubernetes refused a token", {"role": name, "reason": reason[:_MAX_REASON_CHARS]})
             raise _refused("permission denied")
         if role["audience"] and role["audience"] not in (review.get("audiences") or ()):
             raise _refused("invalid audience (aud) claim")

@@ -29,11 +29,12 @@ def is_url(text: object) -> bool:
 class Service:
     """A client with its own threads, so that a silent service delays only the logins that need it.
 
-    `ca` replaces the system's CAs. Redirects are not followed, so requests go only where the settings say.
+    `ca` replaces the system's CAs, and `ca_setting` names it in errors. Redirects are not followed, so requests go
+    only where the settings say.
     """
 
-    def __init__(self, ca: str) -> None:
-        self._tls = TlsMaterial(ca=ca, prefix="")
+    def __init__(self, ca: str, ca_setting: str) -> None:
+        self._tls, self._ca_setting = TlsMaterial(ca=ca), ca_setting
         self._threads = ThreadPoolExecutor(_THREADS, "service")
 
     async def call(
@@ -66,8 +67,8 @@ class Service:
     ) -> tuple[int, dict[str, Any]]:
         try:
             client = RemoteClient(url, self._tls, self._tls.context())
-        except TlsMaterialError as error:
-            raise RemoteError(str(error)) from None
+        except TlsMaterialError:
+            raise RemoteError(f"{self._ca_setting} is not a usable PEM certificate") from None
         status, _, text = client.send("GET" if body is None else "POST", url, body, headers, sockets)
         try:
             found = json.loads(text)

@@ -234,6 +234,8 @@ async def test_a_provider_needs_a_trusted_certificate_and_cannot_redirect(
     provider.asked.clear()
     async with secure.running(context):
         expect(await node.call("POST", CONFIG, settings(secure)), "certificate is not accepted")
+        mistaken = settings(secure) | {"oidc_discovery_ca_pem": "ca.pem"}
+        expect(await node.call("POST", CONFIG, mistaken), "oidc_discovery_ca_pem is not")
         trusting = settings(secure) | {"oidc_discovery_ca_pem": pem}
         await node.done("POST", CONFIG, trusting)
         expect(await log_in(node, secure.token()), "")

@@ -132,3 +132,9 @@ async def test_a_role_that_is_deleted_during_the_review_gives_no_token(
     await setup.node.done("DELETE", ROLE)
     setup.api.responding.set()
     assert await login == 400
+
+
+async def test_only_the_log_says_why_kubernetes_refused_a_token(setup: Setup, caplog: pytest.LogCaptureFixture) -> None:
+    status, body = await setup.log_in(setup.api.token(audience="other"))
+    assert (status, body["errors"]) == (403, ["permission denied"])
+    assert any("invalid bearer token" in str(vars(record)) for record in caplog.records)

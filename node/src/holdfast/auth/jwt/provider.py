@@ -27,7 +27,8 @@ class Provider:
 
     def __init__(self, config: Record) -> None:
         self.config = config
-        self._service = Service(config["oidc_discovery_ca_pem"] or config["jwks_ca_pem"])
+        ca_setting = "oidc_discovery_ca_pem" if config["oidc_discovery_ca_pem"] else "jwks_ca_pem"
+        self._service = Service(config[ca_setting], ca_setting)
         self._discovery: dict[str, Any] = {}
         self._keys: list[PublicKey] = []
         self._loaded = self._tried = -math.inf

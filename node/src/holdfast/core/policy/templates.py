@@ -13,7 +13,7 @@ from holdfast.core.policy.acl import Rule
 _TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}", re.DOTALL)
 _KNOWN = re.compile(
     r"identity\.(entity|groups\.(ids|names)\..+)\.(id|name|metadata\..+)"
-    r"|identity\.entity\.aliases\.[^.]+\.(id|name|(custom_)?metadata\..+)"
+    r"|identity\.entity\.aliases\.auth_[^.]+\.(id|name|(custom_)?metadata\..+)"
 )
 _UNSAFE = re.compile(r"[/*+]")
 

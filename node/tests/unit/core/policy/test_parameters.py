@@ -231,3 +231,9 @@ async def test_an_update_is_not_starved_by_other_writers(node: Any, monkeypatch:
             await node.done("POST", "kv1/a", {"v": 1}, token)
 
     await asyncio.gather(write(0, None), write(0.01, None), write(0.015, token))
+
+
+@pytest.mark.parametrize(("accessor", "warns"), [("userpass", True), ("auth_userpass_1a2b3c4d", False)])
+async def test_a_mount_path_in_place_of_an_accessor_gets_a_warning(leader: Any, accessor: str, warns: bool) -> None:
+    text = 'path "kv/{{identity.entity.aliases.' + accessor + '.name}}" { capabilities = ["deny"] }'
+    assert (await leader.call("PUT", "sys/policies/acl/own", {"policy": text}))[0] == (200 if warns else 204)
