@@ -54,8 +54,9 @@ def proven(
                 del clients[node_id]
         return not clients
 
-    with contextlib.suppress(TimedOut):
-        Waiter(min(timeout or REPLICATION_TIMEOUT_S, REPLICATION_TIMEOUT_S)).until(arrived, bool, "the entry")
+    if not arrived():  # The wait starts after the first round, which a lost host delays until its request times out.
+        with contextlib.suppress(TimedOut):
+            Waiter(min(timeout or REPLICATION_TIMEOUT_S, REPLICATION_TIMEOUT_S)).until(arrived, bool, "the entry")
     marked = (dataclasses.replace(s, behind=True, healthy=False) if s.node_id in clients else s for s in view.servers)
     return dataclasses.replace(view, servers=tuple(marked))
 

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import pathlib
+import time
 import typing as t
 
 import pytest
@@ -46,6 +47,23 @@ def test_a_voter_that_gets_no_log_does_not_count(lab: Lab, cluster: FakeCluster,
         ModuleFailed, match=r"only 1 of 2 voters would be known to be healthy.*n3 responds but does not receive the Raft log"
     ):
         run(lab.params(cluster, node_ids=["n2"], state="absent", wait_timeout=1))
+    assert run(lab.params(cluster, node_ids=["n3"], state="absent"))["steps"] == ["remove n3"]
+
+
+def test_a_lost_host_does_not_use_up_the_time_of_other_voters(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """n2 applies the entry just after it is first asked, and the request to n3 outlasts the whole wait."""
+    cluster, applied, asked = lab.cluster("n1", "n2", "n3"), replication._applied, set()
+
+    def delayed(client: t.Any) -> int | None:
+        if client.url == lab.nodes["n3"].url:
+            time.sleep(0.3)
+            return None
+        first = client.url == lab.nodes["n2"].url and client.url not in asked
+        asked.add(client.url)
+        return 0 if first else applied(client)
+
+    monkeypatch.setattr(replication, "REPLICATION_TIMEOUT_S", 0.2)
+    monkeypatch.setattr(replication, "_applied", delayed)
     assert run(lab.params(cluster, node_ids=["n3"], state="absent"))["steps"] == ["remove n3"]
 
 
