@@ -156,7 +156,7 @@ class Kubernetes(RoleMethod):
         user = review.get("user") or {}
         username, uid = str(user.get("username")), str(user.get("uid") or "")
         if review.get("authenticated") is not True or not username.startswith(_ACCOUNT) or not uid:
-            reason = str(review.get("error") or "it is not a service account's token").replace(token, MASK)
+            reason = str(review.get("error") or "no service account was authenticated").replace(token, MASK)
             _LOG.line("Kubernetes refused a token", {"role": name, "reason": reason[:_MAX_REASON_CHARS]})
             raise _refused("permission denied")
         if role["audience"] and role["audience"] not in (review.get("audiences") or ()):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an entity and its groups mean for a request: more policies, and the values of identity templates."""
+"""The policies and template values that a request gets from its entity and that entity's groups."""
 
 from __future__ import annotations
 
