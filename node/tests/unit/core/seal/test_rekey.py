@@ -94,8 +94,9 @@ async def test_every_submitted_key_is_validated(leader: Any) -> None:
     assert (await give(leader, f"{ROOT}/update", leader.keys[:1], nonce))["progress"] == 1
     assert "already been provided" in await refused(leader, f"{ROOT}/update", key=leader.keys[0], nonce=nonce)
     assert (await give(leader, f"{ROOT}/update", leader.keys[1:2], nonce))["progress"] == 2
-    wrong = leader.keys[2][:-4] + "0000"
-    assert "shares" in await refused(leader, f"{ROOT}/update", key=wrong[:-2] + leader.keys[2][-2:], nonce=nonce)
+    wrong = bytearray.fromhex(leader.keys[2])
+    wrong[-2] ^= 1  # The last byte is the share's number.
+    assert "shares" in await refused(leader, f"{ROOT}/update", key=wrong.hex(), nonce=nonce)
     assert (await ask(leader, "GET", f"{ROOT}/init"))["progress"] == 0
     assert (await leader.call("DELETE", f"{ROOT}/init"))[0] == 204
     assert (await ask(leader, "GET", f"{ROOT}/init"))["started"] is False
