@@ -15,7 +15,7 @@ import json
 import logging
 import sys
 import tempfile
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -34,7 +34,6 @@ _ROUNDS = 10
 _VALUE = "x" * 1024
 _AUDITED = "kv2 read with audit"
 _GROWTH = 1.05  # allowed ratio to the recorded count
-Count = Callable[[Node, str, pytest.MonkeyPatch], Awaitable[dict[str, int]]]  # takes a server and its root token
 
 
 class Client:
@@ -127,7 +126,7 @@ async def _count(node: Node, token: str, patch: pytest.MonkeyPatch) -> dict[str,
     return found
 
 
-async def _measure(folder: Path, patch: pytest.MonkeyPatch, count: Count) -> dict[str, int]:
+async def _measure(folder: Path, patch: pytest.MonkeyPatch) -> dict[str, int]:
     api, cluster = free_ports(2)
     config = folder / "config.json"
     listener = {"address": f"127.0.0.1:{api}", "cluster_address": f"127.0.0.1:{cluster}", "tls_disable": True}
@@ -146,19 +145,19 @@ async def _measure(folder: Path, patch: pytest.MonkeyPatch, count: Count) -> dic
         async with asyncio.timeout(30):
             while not node.core.is_active():
                 await asyncio.sleep(0.01)
-        return await count(node, token, patch)
+        return await _count(node, token, patch)
     finally:
         await node.stop()
 
 
-def measure(count: Count = _count) -> dict[str, int]:
-    """Return what `count` finds on a new server. By default, that is the number of calls for each kind of request."""
+def measure() -> dict[str, int]:
+    """Return the number of calls for each kind of request on a new server."""
     with (
         pytest.MonkeyPatch.context() as patch,
         tempfile.TemporaryDirectory() as folder,
         asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner,  # the watchdog's loop would add calls
     ):
-        return runner.run(_measure(Path(folder), patch, count))
+        return runner.run(_measure(Path(folder), patch))
 
 
 def main() -> int:

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Applies the markers `root` and `postgres`. All markers are described in pyproject.toml."""
+"""The markers `root` and `postgres`, and the database for the latter. All markers are described in pyproject.toml."""
 
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
 
 import pytest
+
+from tests.postgres import Postgres, programs
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
@@ -13,3 +16,13 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker("postgres")
     if root := item.get_closest_marker("root"):
         item.add_marker(pytest.mark.skipif(os.geteuid() != 0, reason=root.kwargs["reason"]))
+
+
+@pytest.fixture(scope="module")
+def postgres() -> Iterator[Postgres]:
+    """Yield a database server shared by the tests of one file."""
+    if programs() is None:
+        pytest.skip(Postgres.missing)
+    found = Postgres()
+    yield found
+    found.close()

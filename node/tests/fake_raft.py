@@ -172,7 +172,7 @@ class FakeCluster:
             return ()
         leader = world.leader.node_id if world.leader else ""
         return tuple(
-            Server(s.node_id, s.address, s.voter, s.node_id == leader, s.permanent_non_voter)
+            Server(s.node_id, s.address, s.voter, s.node_id == leader, s.permanent_non_voter, self.reads)
             for s in world.servers.values()
         )
 
@@ -248,7 +248,7 @@ class FakeCluster:
         others = [cluster for cluster in self.world.candidates() if cluster is not self]
         self.world.elect(others[0] if others else None)
 
-    reads = format = 4
+    reads = format = 5
 
     async def finish_upgrade(self) -> None:
         assert self.is_leader()

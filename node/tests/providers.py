@@ -60,7 +60,7 @@ class Fake:
 
     @contextlib.asynccontextmanager
     async def running(self, context: ssl.SSLContext | None = None) -> AsyncIterator[None]:
-        server = await asyncio.start_server(self._serve, "127.0.0.1", 0, ssl=context)
+        server = await asyncio.start_server(self._serve, "127.0.0.1", 0, ssl=context, backlog=512)
         self.url = f"{'https' if context else 'http'}://127.0.0.1:{server.sockets[0].getsockname()[1]}"
         try:
             yield
@@ -79,7 +79,8 @@ class Fake:
                 await self.responding.wait()
             status, answer = self.respond(path, headers.get("authorization", ""), body)
             head = f"307 X\r\nLocation: {self.moved_to}{path}" if self.moved_to else f"{status} X"
-            writer.write(f"HTTP/1.1 {head}\r\nConnection: close\r\n\r\n{json.dumps(answer)}".encode())
+            text = answer if isinstance(answer, str) else json.dumps(answer)
+            writer.write(f"HTTP/1.1 {head}\r\nConnection: close\r\n\r\n{text}".encode())
             await writer.drain()
 
 
@@ -88,7 +89,7 @@ class FakeProvider(Fake):
 
     def __init__(self) -> None:
         super().__init__()
-        self.user_info: dict[str, Any] = {"sub": "ann", "groups": ["staff"]}
+        self.user_info: Any = {"sub": "ann", "groups": ["staff"]}  # Claims, or a signed token.
         self.discovery: dict[str, Any] = {}
         self.secret_in_body = False
         self.unusable_keys = [{"kty": "oct", "k": "AAAA"}, {"kty": "RSA"}]
@@ -120,7 +121,7 @@ class FakeProvider(Fake):
     def _exchange(self, authorization: str, form: dict[str, str]) -> tuple[int, Any]:
         basic = "Basic " + base64.b64encode(f"{CLIENT}:{CLIENT_SECRET}".encode()).decode()
         if not (form.get("client_secret") == CLIENT_SECRET if self.secret_in_body else authorization == basic):
-            return 401, {"error": "invalid_client"}
+            return 401, {"error": "invalid_client", "error_description": f"{form.get('client_secret')} has expired"}
         query, token = self._codes.get(form["code"], ({}, ""))  # A code works twice, so only the state stops a replay.
         challenge = encoded(hashlib.sha256(form["code_verifier"].encode()).digest())
         if (query.get("code_challenge"), query.get("redirect_uri")) != (challenge, form["redirect_uri"]):
@@ -136,6 +137,7 @@ class FakeKubernetes(Fake):
         self.accounts: dict[str, tuple[str, str]] = {}
         self.reviewers = {self.token("system:serviceaccount:kube-system:reviewer")}
         self.knows_audiences = True
+        self.changed: dict[str, Any] = {}  # Fields that replace those of a successful review.
 
     def token(self, user: str = "system:serviceaccount:shop:web", audience: str = CLIENT) -> str:
         namespace, name = user.split(":")[-2:]
@@ -155,4 +157,4 @@ class FakeKubernetes(Fake):
         if not user or (self.knows_audiences and audience not in spec.get("audiences", ())):
             return 201, {"status": {"user": {}, "error": "invalid bearer token"}}
         status = {"authenticated": True, "user": {"username": user, "uid": "uid-1"}}
-        return 201, {"status": status | ({"audiences": [audience]} if self.knows_audiences else {})}
+        return 201, {"status": status | ({"audiences": [audience]} if self.knows_audiences else {}) | self.changed}

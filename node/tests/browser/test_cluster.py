@@ -11,7 +11,9 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.chromium import press, screenshot
 from tests.browser.servers import cluster_with_ui, sign_in, token_with
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.sharing import Group
+from tests.postgres import Postgres
 
 pytestmark = pytest.mark.slow
 
@@ -130,3 +132,19 @@ def test_each_finding_names_its_playbook(page: Page, server: Server) -> None:
     for change, expected in FINDINGS:
         found = page.evaluate("async (state) => (await import('/ui/health.js')).findings(state)", healthy | change)
         assert [f"{one['tone']}: {one['playbook']}" for one in found] == expected, change
+
+
+def test_a_standby_that_redirects_leads_to_the_active_server(page: Page, postgres: Postgres, tmp_path: Path) -> None:
+    storage = {"postgresql": {"table": "ui", "ha_enabled": "true", "ha_table": "ui_locks"}}
+    group = Group(tmp_path, storage, {"BAO_PG_CONNECTION_URL": postgres.url()}, ha_storage=False)
+    group.settings = {"ui": True}
+    try:
+        active, standby = group.first(), group.grow("n2")
+        wait_for(lambda: standby.get("sys/leader").json.get("leader_address"), "the standby knows the leader")
+        page.goto(f"{standby.address}/ui/#/me", wait_until="commit")
+        page.wait_for_url(f"{active.address}/ui/#/me")
+        page.get_by_role("textbox", name="Token").fill(group.token)
+        press(page, "Sign in")
+        expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+    finally:
+        group.close()

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 from urllib.parse import quote
 
 import pytest
@@ -349,3 +350,14 @@ def test_a_typed_path_is_checked_before_it_is_sent(page: Page, server: Server) -
     press(page, "Open")
     press(page, "secret/typed")
     assert value_of(page, "k") == "v"
+
+
+def test_a_folder_is_whole_although_a_policy_limits_its_pages(page: Page, server: Server) -> None:
+    for number in range(12):
+        write(server, f"secret/data/paged/s{number:02}", data={"k": "v"})
+    write(
+        server, "sys/policies/acl/paged", policy='path "secret/*" {\n capabilities = ["list"]\n pagination_limit = 5\n}'
+    )
+    token = write(server, "auth/token/create", policies=["paged"])["auth"]["client_token"]
+    sign_in(page, server, "secrets/secret/paged/", token)
+    expect(page.get_by_role("link", name=re.compile(r"^s\d\d"))).to_have_count(12)

@@ -50,6 +50,7 @@ def main() -> None:
             page.OPENBAO.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
             record_identities(Path(folder) / "identities")
             Server.program = own
+        page.write("differences", page.differences())
         page.write("routes", page.routes())
         page.write("answers", page.answers(ask(Path(folder) / "holdfast"), page.recorded()))
 

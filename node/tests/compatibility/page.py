@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The two generated tables, between their markers in docs/compatibility.md."""
+"""The generated tables, between their markers in docs/compatibility.md."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from pathlib import Path
 
 from holdfast.api.table import router
 from holdfast.auth.registry import AUTH
+from holdfast.convert.differences import TABLE, Outcome, Store
 from holdfast.core.request import AuthRequirement, BodyFormat, ServedBy
 from holdfast.core.router import Route
 from holdfast.engines.cubbyhole import Cubbyhole
@@ -87,6 +88,29 @@ def answers(ours: Answers, theirs: Answers) -> str:
         )
         rows.append([f"`{request}`", *cells, "; ".join(texts) or "–"])
     return _table(("request", *kinds, "errors"), rows)
+
+
+def differences() -> str:
+    """Return the converter's table of settings that behave differently."""
+    rows = [
+        [
+            f"`{row.name}`",
+            row.setting,
+            row.holdfast,
+            row.others if len(row.products) > 1 else f"only {row.products[0].title}: {row.others}",
+            _outcome(row.inward),
+            _outcome(row.outward),
+        ]
+        for row in TABLE
+    ]
+    return _table(("name", "applies to", "holdfast", "OpenBao and Vault", "move in", "move out"), rows)
+
+
+def _outcome(outcome: Outcome | Store) -> str:
+    if isinstance(outcome, Outcome):
+        return outcome.value
+    value = f"the value of `{outcome.value}`" if outcome.copied else f"`{str(outcome.value).lower()}`"
+    return f"sets `{outcome.field}` to {value}"
 
 
 def recorded() -> Answers:

@@ -22,6 +22,10 @@ def test_the_route_table() -> None:
     assert page.read("routes") == page.routes(), STALE
 
 
+def test_the_table_of_differences() -> None:
+    assert page.read("differences") == page.differences(), STALE
+
+
 @pytest.mark.postgres
 def test_the_answers_of_every_kind_of_server(tmp_path: Path) -> None:
     if programs() is None:

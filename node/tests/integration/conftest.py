@@ -12,7 +12,6 @@ import pytest
 
 from holdfast.eventloop import watchdog
 from tests.integration.harness import LocalCluster, held
-from tests.postgres import Postgres, programs
 
 # CPU milliseconds allowed for one step of a server's event loop. The goal is 20 (try HOLDFAST_STEP_LIMIT=20), but steps
 # take up to 2.5 times as long on shared CPUs.
@@ -46,16 +45,6 @@ def never_held(tmp_path: Path) -> Iterator[None]:
     found = held()
     HELD.update(_place(line) for line in found)
     assert not (ours := [line for line in found if HELD[_place(line)] > 1]), "\n".join(ours)
-
-
-@pytest.fixture(scope="module")
-def postgres() -> Iterator[Postgres]:
-    """Yield a database server shared by the tests of one file."""
-    if programs() is None:
-        pytest.skip(Postgres.missing)
-    found = Postgres()
-    yield found
-    found.close()
 
 
 @pytest.fixture

@@ -37,7 +37,7 @@ class Group(LocalCluster):
 
     def server(self, node_id: str) -> Server:
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, None, self.tls)
-        config = json.loads(server.config.read_text())
+        config = json.loads(server.config.read_text()) | (self.settings or {})
         raft, config["storage"] = config["storage"], self.storage
         if self.ha_storage:
             config["ha_storage"] = raft

@@ -34,6 +34,17 @@ def test_a_change_of_groups_counts_at_once_on_every_server(make_cluster: Callabl
     standby = next(server for server in cluster.running() if server is not leader)
     auth = standby.post("auth/userpass/login/ann", {"password": "secret"}, token="").json["auth"]
 
+    # A standby allows the same sizes as the leader, and a login with a token stays a login.
+    large = {"password": "secret", "token_policies": "x" * 200_000, "other": "x" * 200_000}
+    for server in (leader, standby):
+        assert server.post("auth/userpass/users/bob", large).status == 200
+        assert server.post("auth/userpass/login/ann", large).status == 413
+        assert (
+            server.post("auth/userpass/login/ann", {"password": "secret"}).json["auth"]["entity_id"]
+            == auth["entity_id"]
+        )
+        assert server.get("identity/group/name?list=true").data["keys"] == ["team"]
+
     def set_member(member: bool) -> None:
         body = {"member_entity_ids": [auth["entity_id"]] if member else []}
         assert leader.post("identity/group/name/team", body).status == 204

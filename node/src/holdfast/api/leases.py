@@ -18,7 +18,10 @@ from holdfast.storage.space_freeing import frees_space
 @frees_space
 async def _revoke_prefix(core: HoldfastCore, request: Request) -> Response | None:
     sync = fields.boolean(request.data, "sync", default=True)
-    await core.unsealed().tokens.revocations.revoke_below(request.params["prefix"] + "/")
+    state, prefix = core.unsealed(), request.params["prefix"]
+    mount, route, _ = state.mounts.locate(prefix)
+    caseless = mount.start if mount and route and route.caseless else None  # Ann and ann are one user.
+    await state.tokens.revocations.revoke_below(prefix + "/", caseless_from=caseless)
     return None if sync else Response(status=202, bare=True)
 
 

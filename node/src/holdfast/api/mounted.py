@@ -11,8 +11,11 @@ from holdfast.core.mounts.table import Mount
 from holdfast.core.pipeline.mount_request import to_mount_request
 from holdfast.core.request import Request
 from holdfast.core.router import SMALL_BODY_BYTES, Handler, Route
+from holdfast.logical.path_spec import MAX_JWT_CHARS
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.storage.space_freeing import frees_space
+
+_LOGIN_BYTES = MAX_JWT_CHARS + SMALL_BODY_BYTES
 
 
 async def _read(core: HoldfastCore, request: Request) -> Response | None:
@@ -60,7 +63,10 @@ def _standby_readable(core: HoldfastCore, request: Request) -> bool:
 
     Mounts with the `local` flag, such as the cubbyhole, are served only by the leader.
     """
-    mount = core.unsealed().mounts.match(request.path)
+    mounts = core.unsealed().mounts
+    if request.operation is Operation.LIST and (route := mounts.locate(request.path)[1]) and route.leader_lists:
+        return False
+    mount = mounts.match(request.path)
     return mount is None or not mount.entry.local
 
 
@@ -86,7 +92,7 @@ def _route(path: str, summary: str) -> Route:
 ROUTES = (
     # This mount always exists and has no login path, so a standby can check the token itself.
     _route("auth/token/*path", "A path of the token auth method."),
-    replace(_route("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=SMALL_BODY_BYTES),
+    replace(_route("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=_LOGIN_BYTES),
 )
 MOUNTS = replace(
     _route("*path", "A path of a mounted secrets engine."), commits=True, standby_readable=_standby_readable

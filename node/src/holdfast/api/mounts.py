@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.api.tune import config_of
+from holdfast.api.tune import CONFIG_NAMES, config_of
 from holdfast.auth.registry import AUTH
 from holdfast.core.core import HoldfastCore
 from holdfast.core.mounts.entry import AUTH_PATH, BUILT_IN, MountEntry
@@ -18,7 +18,8 @@ from holdfast.core.upgrade_guard import require_format
 from holdfast.engines.registry import ENGINES
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.ignored import refuse_restrictions, unrecognized
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
@@ -61,7 +62,7 @@ async def _read(core: HoldfastCore, request: Request) -> Response:
     return Response(mount.entry.info(), top_level=True)
 
 
-async def _enable(core: HoldfastCore, request: Request) -> None:
+async def _enable(core: HoldfastCore, request: Request) -> Response | None:
     data, auth, mounts = request.data, _is_auth_request(request), core.unsealed().mounts
     name = fields.string(data, "type")
     if not name:
@@ -90,9 +91,14 @@ async def _enable(core: HoldfastCore, request: Request) -> None:
         seal_wrap=fields.boolean(data, "seal_wrap"),
         table="auth" if auth else "mounts",
     )
-    entry.config = config_of(entry, fields.mapping(data, "config") or {}, mounts.limits)
+    config = fields.mapping(data, "config") or {}
+    ignored = [name for name in config if config[name] and name not in CONFIG_NAMES]
+    refuse_restrictions(ignored)
+    entry.config = config_of(entry, config, mounts.limits)
     require_format(core.cluster, kind.since, f"a mount of {kind.kind}")
     await mounts.enable(entry)
+    warnings = unrecognized([f"config.{name}" for name in ignored])
+    return Response(warnings=warnings) if warnings else None
 
 
 async def _disable(core: HoldfastCore, request: Request) -> None:
@@ -145,6 +151,7 @@ _MOUNT = (
     Parameter("options", "map", "Options of the engine. For kv, version is 1 or 2."),
     Parameter("local", "bool", "Not replicated to other clusters."),
     Parameter("seal_wrap", "bool", "Stored, but has no effect."),
+    *(Parameter(name, help="Not supported.") for name in _UNSUPPORTED),
 )
 
 ROUTES = (
@@ -161,6 +168,7 @@ ROUTES = (
         {_READ: _read, _UPDATE: _enable, _DELETE: _disable},
         "Enable an auth method, read its entry, or disable it and revoke its tokens.",
         sudo=frozenset(Operation),
+        grants=Grants.POSSIBLY,
         parameters=_MOUNT,
     ),
     Route(

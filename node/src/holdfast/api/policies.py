@@ -15,10 +15,11 @@ from holdfast.core.request import Request
 from holdfast.core.router import Route
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
-from holdfast.logical.path_spec import STORAGE_LIMIT, Parameter
+from holdfast.logical.path_spec import STORAGE_LIMIT, Grants, Parameter
 from holdfast.logical.response import ApiError, Operation, Response, wrapped
 
 _READ, _UPDATE, _DELETE, _LIST = Operation.READ, Operation.UPDATE, Operation.DELETE, Operation.LIST
+_SLASHES = "allow_slashes_in_identity_templates"
 
 
 async def _list_policies(core: HoldfastCore, request: Request) -> Response:
@@ -38,7 +39,7 @@ async def _read_policy(core: HoldfastCore, request: Request) -> Response | None:
 def _about(policy: Policy) -> dict[str, Any]:
     return {
         "name": policy.name,
-        "allow_slashes_in_identity_templates": False,
+        _SLASHES: policy.allows_slashes,
         "allow_wildcards_in_identity_templates": False,
         "cas_required": policy.cas_required,
         "version": policy.version,
@@ -66,8 +67,10 @@ async def _store_policy(core: HoldfastCore, request: Request) -> list[str]:
     for name in ("ttl", "expiration"):
         if data.get(name):
             raise ApiError(400, f"{name} of a policy is not supported; leave it out")
-    cas = fields.check_and_set(data, "cas")
-    return await core.unsealed().policies.put(request.params["name"], text, cas, fields.boolean(data, "cas_required"))
+    cas, cas_required = fields.check_and_set(data, "cas"), fields.boolean(data, "cas_required")
+    return await core.unsealed().policies.put(
+        request.params["name"], text, cas, cas_required, allows_slashes=fields.boolean(data, _SLASHES)
+    )
 
 
 async def _delete_policy(core: HoldfastCore, request: Request) -> None:
@@ -124,6 +127,9 @@ _POLICY = (
         "cas", "int", "Write only if this is the current version. With -1, write only if the policy does not exist."
     ),
     Parameter("cas_required", "bool", "Whether every later write must include cas."),
+    Parameter(_SLASHES, "bool", "Whether a rule also grants if the value of an identity template contains a slash."),
+    Parameter("ttl", "duration", "Not supported."),
+    Parameter("expiration", help="Not supported."),
 )
 _PATHS = (
     Parameter("paths", "[]string", "The paths to check."),
@@ -139,6 +145,7 @@ ROUTES = (
         "Read, write or delete a policy.",
         parameters=_POLICY,
         caseless=_NAME,
+        grants=Grants.ALWAYS,
     ),
     Route("sys/policy", {_READ: _list_legacy, _LIST: _list_legacy}, "List the policies (legacy endpoint)."),
     Route(
@@ -156,6 +163,7 @@ ROUTES = (
             ),
         ),
         caseless=_NAME,
+        grants=Grants.ALWAYS,
     ),
     Route(
         "sys/capabilities",

@@ -23,7 +23,7 @@ _READ, _UPDATE = Operation.READ, Operation.UPDATE
 _NO_DR = "dr_operation_token was ignored: this cluster is not a DR secondary, and the request was authorised by its X-Vault-Token"
 
 
-def _cluster(core: HoldfastCore) -> RaftMembership:
+def cluster_of(core: HoldfastCore) -> RaftMembership:
     """Return the Raft membership interface. Raises ApiError 404 if this server does not use Raft."""
     if core.cluster is None:
         raise unsupported_path()
@@ -39,13 +39,13 @@ async def _configuration(core: HoldfastCore, _: Request) -> Response:
             "protocol_version": "3",
             "voter": server.voter,
         }
-        for server in _cluster(core).servers()
+        for server in cluster_of(core).servers()
     ]
     return Response({"config": {"index": 0, "servers": servers}})
 
 
 def _server(core: HoldfastCore, node_id: str) -> Server | None:
-    return next((server for server in _cluster(core).servers() if server.node_id == node_id), None)
+    return next((server for server in cluster_of(core).servers() if server.node_id == node_id), None)
 
 
 def _server_id(request: Request) -> str:
@@ -64,7 +64,7 @@ def _known(core: HoldfastCore, request: Request) -> Server:
 
 
 def _only_voter(core: HoldfastCore, node_id: str) -> bool:
-    return {server.node_id for server in _cluster(core).servers() if server.voter} == {node_id}
+    return {server.node_id for server in cluster_of(core).servers() if server.voter} == {node_id}
 
 
 async def _remove(core: HoldfastCore, request: Request) -> Response | None:
@@ -74,7 +74,7 @@ async def _remove(core: HoldfastCore, request: Request) -> Response | None:
         raise ApiError(
             400, f"need at least one voter in configuration: {node_id} is the last one and cannot be removed"
         )
-    await _cluster(core).remove_server(node_id)
+    await cluster_of(core).remove_server(node_id)
     return Response(warnings=[_NO_DR]) if dr_token else None
 
 
@@ -82,7 +82,7 @@ async def _promote(core: HoldfastCore, request: Request) -> None:
     server = _known(core, request)
     if not server.permanent_non_voter:
         raise ApiError(500, wrapped("server is not a non-voter"))
-    await _cluster(core).promote(server.node_id)
+    await cluster_of(core).promote(server.node_id)
 
 
 async def _demote(core: HoldfastCore, request: Request) -> None:
@@ -93,21 +93,11 @@ async def _demote(core: HoldfastCore, request: Request) -> None:
         raise ApiError(
             400, f"need at least one voter in configuration: {server.node_id} is the last one and cannot be demoted"
         )
-    await _cluster(core).demote(server.node_id)
-
-
-async def _read_upgrade(core: HoldfastCore, _: Request) -> Response:
-    cluster = _cluster(core)
-    servers = {server.node_id: server.reads for server in cluster.servers()}
-    return Response({"format": cluster.format, "next_format": min(servers.values()), "servers": servers})
-
-
-async def _finish_upgrade(core: HoldfastCore, _: Request) -> None:
-    await _cluster(core).finish_upgrade()
+    await cluster_of(core).demote(server.node_id)
 
 
 def _rotation(core: HoldfastCore) -> CaRotation:
-    _cluster(core)
+    cluster_of(core)
     rotation = core.unsealed().rotation
     assert rotation is not None
     return rotation
@@ -122,7 +112,7 @@ async def _rotate_tls(core: HoldfastCore, _: Request) -> None:
 
 
 async def _state(core: HoldfastCore, _: Request) -> Response | None:
-    state = _cluster(core).autopilot_state()
+    state = cluster_of(core).autopilot_state()
     if state is None:
         return None
     servers = {
@@ -195,7 +185,7 @@ async def _write_autopilot(core: HoldfastCore, request: Request) -> None:
     stored = json.loads(item.value) if item else {}  # Preserve fields that a later version has stored.
     value = json.dumps({**stored, **autopilot_dict(config)}).encode()
     await barrier.transaction({AUTOPILOT_KEY: item.version if item else ABSENT}, {AUTOPILOT_KEY: value})
-    _cluster(core).set_autopilot(config)
+    cluster_of(core).set_autopilot(config)
 
 
 _SERVER = (Parameter("server_id", help="node_id of the server."),)
@@ -217,30 +207,27 @@ _AUTOPILOT = (
 )
 
 
-def _route(path: str, handlers: Mapping[Operation, Handler], summary: str, *parameters: Parameter) -> Route:
+def raft_route(path: str, handlers: Mapping[Operation, Handler], summary: str, *parameters: Parameter) -> Route:
+    """Return a route below sys/storage/raft."""
     place = "sys/storage/raft/" + path
     return Route(place, handlers, summary, namespaces=Namespaces.ROOT_ONLY, parameters=parameters)
 
 
 ROUTES = (
-    _route("configuration", {_READ: _configuration}, "List the servers of the cluster."),
+    raft_route("configuration", {_READ: _configuration}, "List the servers of the cluster."),
     # Removing the leader moves leadership, and a standby then stops waiting for the old leader's response.
-    replace(_route("remove-peer", {_UPDATE: _remove}, "Remove a server from the cluster.", *_REMOVE), repeatable=True),
-    _route("promote", {_UPDATE: _promote}, "Make a permanent non-voter a voter.", *_SERVER),
-    _route("demote", {_UPDATE: _demote}, "Make a voter a permanent non-voter.", *_SERVER),
-    _route(
-        "upgrade",
-        {_READ: _read_upgrade, _UPDATE: _finish_upgrade},
-        "Read the data format and the highest format that each server supports. A write finishes an upgrade, after which "
-        "rollback to versions without the new format is impossible.",
+    replace(
+        raft_route("remove-peer", {_UPDATE: _remove}, "Remove a server from the cluster.", *_REMOVE), repeatable=True
     ),
-    _route(
+    raft_route("promote", {_UPDATE: _promote}, "Make a permanent non-voter a voter.", *_SERVER),
+    raft_route("demote", {_UPDATE: _demote}, "Make a voter a permanent non-voter.", *_SERVER),
+    raft_route(
         "tls",
         {_READ: _read_tls, _UPDATE: _rotate_tls},
         "Read the cluster port's certificate authorities. A write rotates the CA and all server certificates.",
     ),
-    _route("autopilot/state", {_READ: _state}, "Read the health of the servers, as the leader sees it."),
-    _route(
+    raft_route("autopilot/state", {_READ: _state}, "Read the health of the servers, as the leader sees it."),
+    raft_route(
         "autopilot/configuration",
         {_READ: _read_autopilot, _UPDATE: _write_autopilot},
         "Read or change the settings of autopilot.",

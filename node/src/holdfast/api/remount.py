@@ -8,7 +8,7 @@ from holdfast.core.request import Request
 from holdfast.core.router import Route
 from holdfast.core.upgrade_guard import ROLES_AND_MOVES_FORMAT, require_format
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
 _MOVED = "The mount has been moved. Policies still name its old path."
@@ -44,6 +44,7 @@ ROUTES = (
         {Operation.UPDATE: _move},
         "Move a secrets engine or auth method to another path, and revoke its tokens.",
         sudo=frozenset({Operation.UPDATE}),
+        grants=Grants.POSSIBLY,  # It can move an auth method to a path at which its sender may write users.
         parameters=(
             Parameter(
                 "from", help="The mount's path. That of an auth method starts with auth/.", normalize=_normalized

@@ -23,6 +23,7 @@ from holdfast.api import (
     system,
     tools,
     tune,
+    upgrade,
     wrapping,
 )
 from holdfast.core.router import Route, Router
@@ -54,4 +55,6 @@ _FAMILIES = (
 def router() -> Router:
     """Build the router for all of the server's routes."""
     rows = [row for family in _FAMILIES for row in family.ROUTES]
-    return Router([*rows, Route("sys/*path", {}, "Unknown: there is nothing at this path.")], mounted.MOUNTS)
+    return Router(
+        [*rows, upgrade.route(rows), Route("sys/*path", {}, "Unknown: there is nothing at this path.")], mounted.MOUNTS
+    )

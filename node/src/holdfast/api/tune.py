@@ -68,7 +68,7 @@ async def _tune(core: HoldfastCore, request: Request) -> Response | None:
     entry, data = _mount(core, request, 'tune of path "{}" failed: no mount entry found').entry, request.data
     if entry.prefix in PROTECTED:
         for item in _TUNE:
-            if item.name in data and not item.name.startswith("audit_non_hmac_"):
+            if item.name in data and not item.name.startswith(("audit_non_hmac_", "force_no_cache")):
                 raise ApiError(400, f"cannot tune parameter {item.name} of {entry.path}")
     if entry.table == "auth":
         require_format(core.cluster, SAFEGUARDS_FORMAT, "tuning an auth method")
@@ -174,6 +174,7 @@ _TUNE = (
     Parameter("max_lease_ttl", "duration", "Maximum time to live of leases and tokens."),
     Parameter("listing_visibility", help="hidden or unauth."),
     *(Parameter(name, "[]string", text) for name, text in _LISTS.items()),
+    Parameter("force_no_cache", "bool", "Stored and shown, but has no effect."),
     Parameter("options", "map", "Options of the engine; version 2 upgrades a kv mount."),
     Parameter("token_type", help="For auth methods: service or default-service."),
     Parameter(
@@ -182,6 +183,7 @@ _TUNE = (
         "For auth methods: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable.",
     ),
 )
+CONFIG_NAMES = {item.name for item in _TUNE} - {"description", "options"}  # The fields that `config_of` reads.
 _TUNE_ROUTE = Route(
     "sys/mounts/*path/tune",
     {Operation.READ: _read, Operation.UPDATE: _tune},

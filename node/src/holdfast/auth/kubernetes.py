@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import json
 import logging
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -21,7 +22,7 @@ from holdfast.auth.signatures import ALGORITHMS, InvalidToken
 from holdfast.auth.types import AuthRequest, LoginResponse
 from holdfast.framework.routes import UPDATE, MountRoute, Routes
 from holdfast.logical import fields, globs
-from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
+from holdfast.logical.path_spec import MAX_JWT_CHARS, MAX_PEM_CHARS, Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.remote.client import RemoteError, TlsMaterial, TlsMaterialError
 from holdfast.remote.service import Service, is_url
@@ -31,7 +32,9 @@ from holdfast.telemetry.redact import MASK
 _LOG = RateLimitedLog(logging.getLogger("holdfast.auth"))
 _MAX_REASON_CHARS = 300
 _REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews"
-_ACCOUNT = "system:serviceaccount:"
+_ACCOUNT = re.compile(r"system:serviceaccount:([^:]+):([^:]+)")
+_BEARER_TOKEN = re.compile(r"[!-~]*")
+_LEGACY = "kubernetes.io/serviceaccount/"  # The prefix of the claims in a token from a Secret.
 _NAMES, _NAMESPACES = "bound_service_account_names", "bound_service_account_namespaces"
 CONFIG = Schema(
     Field(Parameter("kubernetes_host", help="The URL of the Kubernetes API."), key="host"),
@@ -70,10 +73,35 @@ def _local_checks(token: str, config: Record) -> dict[str, Any]:
     """Return a token's claims, after the checks that need no request. Raises InvalidToken and ValueError."""
     claims = signatures.unverified(token)[1]
     if config["pem_keys"]:
-        signatures.verified(token, map(signatures.from_pem, config["pem_keys"]), ALGORITHMS)
+        signatures.verified(token, signatures.from_pem(config["pem_keys"]), ALGORITHMS)
     if not config["disable_iss_validation"] and claims.get("iss") != (config["issuer"] or "kubernetes/serviceaccount"):
         raise InvalidToken("invalid issuer (iss) claim")
     return claims
+
+
+def _object(value: object) -> Mapping[str, Any]:
+    return value if isinstance(value, dict) else {}
+
+
+def _reviewed_account(review: Mapping[str, Any], claims: Mapping[str, Any]) -> tuple[str, str, str]:
+    """Return the namespace, name and UID of the account that a review confirms for a token. Raises InvalidToken."""
+    if review.get("error") or review.get("authenticated") is not True:
+        raise InvalidToken(str(review.get("error") or "the token was not authenticated"))
+    user = _object(review.get("user"))
+    named, uid = _ACCOUNT.fullmatch(str(user.get("username"))), user.get("uid")
+    if named is None or not uid or not isinstance(uid, str):
+        raise InvalidToken("no service account was authenticated")
+    projected = _object(claims.get("kubernetes.io"))
+    account = _object(projected.get("serviceaccount"))
+    claimed = (
+        projected.get("namespace") or claims.get(_LEGACY + "namespace"),
+        account.get("name") or claims.get(_LEGACY + "service-account.name"),
+        account.get("uid") or claims.get(_LEGACY + "service-account.uid"),
+    )
+    found = named[1], named[2], uid
+    if any(own and own != reviewed for own, reviewed in zip(claimed, found, strict=True)):
+        raise InvalidToken("the review is of another service account than the token names")
+    return found
 
 
 class Kubernetes(RoleMethod):
@@ -90,18 +118,19 @@ class Kubernetes(RoleMethod):
         if config["disable_local_ca_jwt"] and not config["ca_cert"]:  # As in OpenBao.
             raise ApiError(400, "kubernetes_ca_cert must be given when disable_local_ca_jwt is true")
         config["token_reviewer_jwt"] = config["token_reviewer_jwt"].strip()
+        if not _BEARER_TOKEN.fullmatch(config["token_reviewer_jwt"]):
+            raise ApiError(
+                400, "token_reviewer_jwt cannot be sent in a header: it must be printable ASCII without spaces"
+            )
         try:
-            if config["token_reviewer_jwt"]:
-                signatures.unverified(config["token_reviewer_jwt"])
-            await asyncio.to_thread(list, map(signatures.from_pem, config["pem_keys"] or ()))
-            await asyncio.to_thread(TlsMaterial(ca=config["ca_cert"], prefix="kubernetes_").context)
-        except InvalidToken as error:
-            raise ApiError(400, f"token_reviewer_jwt cannot be used: {error}") from None
-        except TlsMaterialError as error:  # OpenBao stores such settings too.
-            return [f"no login can succeed: {error}"]
+            warnings = await asyncio.to_thread(signatures.pem_warnings, "pem_keys", config["pem_keys"] or ())
         except ValueError:
             raise ApiError(400, "pem_keys must have public keys or certificates in PEM") from None
-        return []
+        try:
+            await asyncio.to_thread(TlsMaterial(ca=config["ca_cert"], prefix="kubernetes_").context)
+        except TlsMaterialError as error:  # OpenBao stores such settings too.
+            warnings.append(f"no login can succeed: {error}")
+        return warnings
 
     def check_role(self, role: Record) -> list[str]:
         """Check a role, and warn if it accepts any audience. Raises ApiError 400."""
@@ -146,31 +175,32 @@ class Kubernetes(RoleMethod):
         if role is None:
             raise ApiError(400, f'invalid role name "{name}"', cause="invalid credentials")
         self.check_address(role, request.address)
-        config = await self.config()
+        config, _ = await self.config()
         try:
             claims = await asyncio.to_thread(_local_checks, token, config)
         except (InvalidToken, ValueError) as error:
             raise _refused(f"permission denied: {error}") from None
         audience = role["audience"] or claims.get("aud") or []
-        review = await self._review(config, token, audience if isinstance(audience, list) else [audience])
-        user = review.get("user") or {}
-        username, uid = str(user.get("username")), str(user.get("uid") or "")
-        if review.get("authenticated") is not True or not username.startswith(_ACCOUNT) or not uid:
-            reason = str(review.get("error") or "no service account was authenticated").replace(token, MASK)
+        audiences = audience if isinstance(audience, list) else [audience]
+        review = await self._review(config, token, audiences)
+        try:
+            namespace, account, uid = _reviewed_account(review, claims)
+        except InvalidToken as error:
+            reason = str(error).replace(token, MASK)
             _LOG.line("Kubernetes refused a token", {"role": name, "reason": reason[:_MAX_REASON_CHARS]})
-            raise _refused("permission denied")
-        if role["audience"] and role["audience"] not in (review.get("audiences") or ()):
+            raise _refused("permission denied") from None
+        confirmed = review.get("audiences")
+        if audiences and not (isinstance(confirmed, list) and any(one in confirmed for one in audiences)):
             raise _refused("invalid audience (aud) claim")
         if await self.role(name) != role:  # Kubernetes may have taken seconds.
             raise ApiError(400, "the role has changed during the login; log in again", cause="role changed")
-        namespace, _, account = username.removeprefix(_ACCOUNT).partition(":")
         for label, value, key in (("namespace", namespace, _NAMESPACES), ("service account name", account, _NAMES)):
             if not any(globs.matches(value, pattern.split("*")) for pattern in role[key] or ()):
                 raise _refused(f"{label} not authorized")
         metadata = {
             "service_account_name": account,
             "service_account_namespace": namespace,
-            "service_account_secret_name": str(claims.get("kubernetes.io/serviceaccount/secret.name") or ""),
+            "service_account_secret_name": str(claims.get(_LEGACY + "secret.name") or ""),
             "service_account_uid": uid,
         }
         alias = f"{namespace}/{account}" if role["alias_name_source"] == "serviceaccount_name" else uid
@@ -183,7 +213,10 @@ class Kubernetes(RoleMethod):
             "login",
             {UPDATE: _login},
             "Log in with a service account token.",
-            parameters=(Parameter("role", help="The role."), Parameter("jwt", help="The token.")),
+            parameters=(
+                Parameter("role", help="The role."),
+                Parameter("jwt", help="The token.", longest=MAX_JWT_CHARS),
+            ),
             login=True,
         ),
     )

@@ -15,7 +15,9 @@ from holdfast.auth.types import AuthMethod, AuthRequest, TokenLifetime
 from holdfast.framework.pagination import PAGE, list_page
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute
 from holdfast.framework.view import repeated
+from holdfast.logical.path_spec import Grants
 from holdfast.logical.response import ApiError, Response, denied
+from holdfast.storage.types import Version
 
 CONFIG, ROLES = "config", "role/"
 SETTINGS = TokenSettings(**{name: name for name in ("policies", "ttl", "max_ttl", "period", "num_uses", "bound_cidrs")})
@@ -25,6 +27,7 @@ class RoleMethod(AuthMethod):
     """An auth method whose records follow `config_schema` and `role_schema`."""
 
     since = 4
+    holders = ROLES
     config_schema: ClassVar[Schema]
     role_schema: ClassVar[Schema]
 
@@ -40,12 +43,12 @@ class RoleMethod(AuthMethod):
         """Return the settings as they appear in the response to a read."""
         return self.config_schema.shown(config)
 
-    async def config(self) -> Record:
-        """Return the settings. Raises ApiError 400 if there are none."""
-        stored = (await load(self._view, CONFIG))[0]
+    async def config(self) -> tuple[Record, Version]:
+        """Return the settings and their version. Raises ApiError 400 if there are none."""
+        stored, version = await load(self._view, CONFIG)
         if stored is None:
             raise ApiError(400, "could not load configuration; write the auth method's config first")
-        return self.config_schema.new() | stored
+        return self.config_schema.new() | stored, version
 
     async def role(self, name: str) -> Record | None:
         """Return a role, or None if it does not exist."""
@@ -125,5 +128,6 @@ def shared_routes(config: Schema, role: Schema) -> tuple[MountRoute, ...]:
             parameters=(*role.parameters, *SETTINGS.parameters),
             caseless=frozenset({"name"}),
             exists=RoleMethod._role_exists,
+            grants=Grants.POSSIBLY,
         ),
     )

@@ -7,6 +7,7 @@ PyJWT takes 60 ms to import, so it is imported on first use. Call these function
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import re
 from collections.abc import Collection, Iterable
@@ -21,7 +22,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_public_key
 ALGORITHMS = (*(f"{family}{bits}" for family in ("RS", "ES", "PS") for bits in (256, 384, 512)), "EdDSA")
 _COMPACT = re.compile(r"([\w-]+)\.([\w-]+)\.[\w-]*", re.ASCII)
 _PUBLIC_MEMBERS = ("kty", "crv", "n", "e", "x", "y")
-_MAX_KEYS = 100
+_PEM_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----")
 
 
 class InvalidToken(Exception):
@@ -40,15 +41,52 @@ class PublicKey:
     id: str = ""
 
 
-def from_pem(text: str) -> PublicKey:
-    """Parse a public key or a certificate. Raises ValueError."""
-    data = text.strip().encode()
+def _parsed_blocks(text: str) -> list[tuple[str, Any]]:
+    """Return each public key or certificate in a text, with its key. After the first, no CA of a chain counts."""
+    keys, certificates = [], []
+    for block in _PEM_BLOCK.finditer(text):
+        with contextlib.suppress(ValueError, UnsupportedAlgorithm):
+            if block[1] == "CERTIFICATE":
+                certificate = x509.load_pem_x509_certificate(block[0].encode())
+                certificates.append((block[0], certificate.public_key(), certificate))
+            else:
+                keys.append((block[0], load_pem_public_key(block[0].encode())))
+    issuers = {one.issuer for _, _, one in certificates if one.issuer != one.subject}  # Empty unless there is a chain.
+    return keys + [
+        (block, key)
+        for at, (block, key, one) in enumerate(certificates)
+        if not (at and issuers and (one.subject in issuers or one.subject == one.issuer or _is_ca(one)))
+    ]
+
+
+def _is_ca(certificate: x509.Certificate) -> bool:
     try:
-        if b"BEGIN CERTIFICATE" in data:
-            return PublicKey(x509.load_pem_x509_certificate(data).public_key())
-        return PublicKey(load_pem_public_key(data))
-    except UnsupportedAlgorithm:
-        raise ValueError("unsupported type of key") from None
+        return certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+    except x509.ExtensionNotFound:
+        return False
+    except (ValueError, x509.DuplicateExtension):
+        return True
+
+
+def usable_blocks(text: str) -> list[str]:
+    """Return a text for each key that `from_pem` takes from `text`."""
+    found = [block for block, _ in _parsed_blocks(text)]
+    return found if len(found) > 1 else [text]
+
+
+def from_pem(texts: Iterable[str]) -> list[PublicKey]:
+    """Return all public keys in these texts, and those of certificates. Raises ValueError if a text has none."""
+    found = [[PublicKey(key) for _, key in _parsed_blocks(text)] for text in texts]
+    if not all(found):
+        raise ValueError("a text has no public key or certificate")
+    return [key for keys in found for key in keys]
+
+
+def pem_warnings(name: str, texts: Collection[str]) -> list[str]:
+    """Return a warning if the setting `name` has PEM blocks that give no key. Raises ValueError like `from_pem`."""
+    unused = sum(text.count("-----BEGIN ") for text in texts) - len(from_pem(texts))
+    reason = "they are no public keys, or they are the CAs of a chain"
+    return [f"{name} has PEM blocks that are not used ({unused}): {reason}"] if unused else []
 
 
 def from_key_set(document: dict[str, Any]) -> list[PublicKey]:
@@ -56,7 +94,7 @@ def from_key_set(document: dict[str, Any]) -> list[PublicKey]:
     import jwt
 
     found, listed = [], document.get("keys")
-    for item in listed[:_MAX_KEYS] if isinstance(listed, list) else ():
+    for item in listed if isinstance(listed, list) else ():
         if isinstance(item, dict) and item.get("kty") in ("RSA", "EC", "OKP") and item.get("use") != "enc":
             try:
                 key = jwt.PyJWK({name: item[name] for name in _PUBLIC_MEMBERS if name in item}).key

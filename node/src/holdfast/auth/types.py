@@ -3,10 +3,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass, field
+from typing import ClassVar
 
+from holdfast.auth.records import load
 from holdfast.auth.token.entry import Client, TokenEntry
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import MountRequest
 from holdfast.logical.response import ApiError, Response
@@ -99,10 +102,20 @@ def invalid_credentials(text: str) -> ApiError:
 class AuthMethod(BackendType):
     """The base class of backends that are mounted below `auth/` and log clients in.
 
-    Its handlers receive an `AuthRequest`.
+    Its handlers receive an `AuthRequest`. `holders` is the storage prefix of its users or roles, if it has any.
     """
 
     since = 3
+    holders: ClassVar[str] = ""
+
+    async def policy_sets(self) -> AsyncIterator[list[str]]:
+        """Yield the policies that the tokens of each user or role get."""
+        with TimeSlicer() as rest:
+            for name in await self._view.list(self.holders) if self.holders else ():
+                await rest()
+                record = (await load(self._view, self.holders + name))[0] or {}
+                default = [] if record.get("token_no_default_policy") else ["default"]
+                yield [*(name.lower() for name in record.get("token_policies") or ()), *default]
 
     def alias(self, request: AuthRequest) -> str:
         """Return the identity that a login claims, for user lockout. "" means that lockout does not apply."""

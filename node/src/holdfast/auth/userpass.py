@@ -28,7 +28,7 @@ from holdfast.framework.pagination import PAGE, list_page
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Response, denied
 from holdfast.logical.ttl import TtlLimits
 
@@ -49,6 +49,7 @@ class Userpass(AuthMethod):
     """The userpass auth method, which manages users and logs them in."""
 
     kind = "userpass"
+    holders = _USERS
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
@@ -153,6 +154,7 @@ class Userpass(AuthMethod):
             parameters=(*_PASSWORD, *SETTINGS.parameters),
             caseless=_NAME,
             exists=_exists,
+            grants=Grants.ALWAYS,
         ),
         MountRoute(
             "users/:username/password",
@@ -160,6 +162,7 @@ class Userpass(AuthMethod):
             "Change the password of a user.",
             parameters=_PASSWORD,
             caseless=_NAME,
+            grants=Grants.POSSIBLY,
         ),
         MountRoute(
             "users/:username/policies",
@@ -167,6 +170,7 @@ class Userpass(AuthMethod):
             "Change the policies of a user.",
             parameters=tuple(item for item in SETTINGS.parameters if item.name in _POLICIES),
             caseless=_NAME,
+            grants=Grants.POSSIBLY,
         ),
     )
 

@@ -67,7 +67,7 @@ def _credentials(source: Product, config: SealConfig) -> Credentials:
     "--leave-behind",
     multiple=True,
     metavar="NAME",
-    help="Accept the loss of something that the report names, such as transit/ or namespaces; repeatable.",
+    help="Accept a loss or a change that the report names, such as transit/ or jwt-issuer; repeatable.",
 )
 @click.option(
     "--config",
@@ -90,8 +90,8 @@ def convert(
     """Convert the snapshot IN into a snapshot OUT for another product, which the same seal or unseal keys open.
 
     It converts from OpenBao or Vault to holdfast, from holdfast to either, and from OpenBao to Vault. The report says
-    what moves, what stays behind and who must log in again. Nothing is written until each loss is accepted with
-    --leave-behind. Tokens, users and roles that would gain a permission do not move.
+    what moves, what stays behind or behaves differently, and who must log in again. Nothing is written until each loss
+    and change is accepted with --leave-behind. Tokens, users and roles that would gain a permission do not move.
 
     Standard input has the unseal keys, one per line or as `operator init` printed them. A terminal asks for them. With
     auto-unseal, use --config, or give JSON such as `{"seal": {"transit": {…}}}` with the settings of the seal block.

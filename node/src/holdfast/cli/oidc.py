@@ -13,6 +13,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import click
 
+from holdfast.auth.jwt.provider import reason
 from holdfast.cli.client import Client, ClientError
 
 _CALLBACK = "/oidc/callback"
@@ -41,7 +42,7 @@ def log_in(client: Client, path: str, given: Mapping[str, str]) -> dict[str, Any
                 return
             try:
                 if "error" in query:
-                    raise ClientError(f"the provider has refused the login: {query['error']!a}")
+                    raise ClientError(f"the provider has refused the login: {reason(query)}")
                 sent = {"state": state, "code": query.get("code", ""), "client_nonce": nonce}
                 outcome.append(client.read(f"auth/{path}/oidc/callback", sent))
                 self._say(200, "You are signed in. You can close this window.")

@@ -9,13 +9,15 @@ from typing import Any
 import click
 
 from holdfast.cli import stdio
-from holdfast.cli.client import Client
+from holdfast.cli.client import Client, ClientError
 from holdfast.cli.convert import convert
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import exported, key_value, show, table
 from holdfast.cli.recover import recover
 from holdfast.cli.snapshot import inspect_file, restore, save
+
+_UPGRADE = "sys/storage/raft/upgrade"
 
 
 @click.group(cls=Group, short_help="Manage the Raft cluster.")
@@ -115,7 +117,7 @@ _server_command("demote", "demote", "Peer demoted successfully!", "Make a voter 
 
 
 @raft.command("finish-upgrade", short_help="Finish an upgrade of all servers.")
-@click.option("--check", is_flag=True, help="Only report the format of the data and what each server reads.")
+@click.option("--check", is_flag=True, help="Only report the formats, and the policies that gain a right.")
 @client_command
 @format_option
 def finish_upgrade(client: Client, check: bool, form: str) -> None:
@@ -123,15 +125,33 @@ def finish_upgrade(client: Client, check: bool, form: str) -> None:
 
     Until then, every server can be rolled back. Afterwards, versions that cannot read the new format refuse to start.
     If the version has no new format, nothing changes.
+
+    Use -check first: it names the policies that gain a right, because new API paths fall under their wildcards.
     """
+    widened = _widened_policies(client)
     if not check:
-        client.put("sys/storage/raft/upgrade", {})
-    data = client.get("sys/storage/raft/upgrade")["data"]
+        client.put(_UPGRADE, {})
+    data = client.get(_UPGRADE)["data"]
     if form:
-        show(data, form)
+        show(data | ({"policies": widened} if widened else {}), form)
         return
     click.echo(key_value([("Format", data["format"]), ("Next Format", data["next_format"])]))
     click.echo(table(("Node", "Reads Format"), list(data["servers"].items())))
+    for policy in widened:
+        risk = ", with which its holders can get other policies" if policy["can_grant_policies"] else ""
+        click.echo(f"\nThe policy {policy['name']} {'gains' if check else 'has gained'} rights{risk}:")
+        for rule in policy["rules"]:
+            click.echo(f'  path "{rule["path"]}" allows {rule["summary"]}')
+
+
+def _widened_policies(client: Client) -> list[dict[str, Any]]:
+    try:
+        return list((client.read(_UPGRADE, {"policies": "true"}) or {"data": {}})["data"].get("policies", ()))
+    except ClientError as error:
+        if error.status != 403:
+            raise
+        click.echo(f"The policies were not checked: that needs read and update on {_UPGRADE}.", err=True)
+        return []
 
 
 @raft.command("rotate-tls", short_help="Give the cluster port a new certificate authority.")

@@ -22,9 +22,9 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from holdfast.auth.records import SECOND
+from holdfast.convert import differences
 from holdfast.convert.encoding import NEVER, parse_time, time_text
 from holdfast.convert.move import Move
-from holdfast.convert.products import VAULT
 from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.engines.kv2_model import Config, Metadata, Version
@@ -57,7 +57,15 @@ def convert(move: Move, mount: MountEntry) -> None:
     elif versioned and move.outward:
         _write_foreign(move, mount)
     else:
+        if versioned:
+            differences.check(move, mount.prefix, {differences.METADATA_CAS: _requires_metadata_cas(move, base)})
         stores.carry_below(mount.data)
+
+
+def _requires_metadata_cas(move: Move, base: str) -> bool:
+    """Return whether a version 2 mount of OpenBao, or one of its secrets, has `metadata_cas_required`."""
+    keys = (*move.stores.old.keys(base + "config"), *move.stores.old.keys(base + "metadata/"))
+    return any(Message(move.stores.read(key)).number(400) for key in keys)
 
 
 def _cleaned(path: str) -> str:
@@ -171,8 +179,7 @@ def _write_foreign(move: Move, mount: MountEntry) -> None:
             if (place := f"{mount.data}versions/{path}/{version}") in stores.old:
                 created = _time_field(2, parse_time(record.as_dict()["created_time"]))
                 stores.put(_version_key(base, salt, path, version), part(1, stores.take(place)) + created)
-    if metadata_cas and move.target is VAULT:
-        move.report.notes.append(f"Vault ignores metadata_cas_required, which is set in {mount.path}.")
+    differences.check(move, mount.prefix, {differences.METADATA_CAS: metadata_cas})
 
 
 def _encode_metadata(path: str, metadata: Metadata) -> bytes:

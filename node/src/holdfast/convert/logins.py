@@ -8,7 +8,7 @@ field names that holdfast does not read are replaced.
 from __future__ import annotations
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from holdfast.auth import networks, userpass
 from holdfast.auth.approle import roles, secret_ids
@@ -16,38 +16,48 @@ from holdfast.auth.approle.store import ROLES, SALT, Role, accessor_key, role_id
 from holdfast.auth.records import Record
 from holdfast.auth.token import roles as token_roles
 from holdfast.auth.token.records import ROLE_PREFIX
-from holdfast.convert import templates
+from holdfast.convert import differences, templates
+from holdfast.convert.differences import Difference
 from holdfast.convert.move import Move
 from holdfast.convert.products import VAULT
 from holdfast.core.login import lockout
 from holdfast.core.mounts.entry import MountEntry
+from holdfast.logical import globs
 from holdfast.storage.types import ABSENT
 
 _BATCH_TYPES = (2, 4)  # The stored numbers of batch and default-batch.
 _HARMLESS = ("alias_metadata",)  # Fields that holdfast ignores, and that restrict nothing by themselves.
 _USER_FIELDS = {*userpass.SETTINGS.new(), "PasswordHash", "Password"}
 _ROLE_FIELDS = {*roles.new({}), "bound_cidr_list"}
-_TOKEN_ROLE_FIELDS = {*token_roles.new(""), *_HARMLESS}
+_TOKEN_ROLE_FIELDS = {*token_roles.new("")}
 _SECRET_ID_FIELDS = {*secret_ids.shown({}), "token_cidr_list", "SecretIDNumUses"}
 
 
-def admit(move: Move, kind: str, path: str, record: Record, reason: str) -> bool:
-    """Report a user or role as dropped if there is a `reason`, and otherwise as moved. Return whether it moves."""
-    if reason:
+def admit(move: Move, kind: str, path: str, record: Record, reason: str, applies: Mapping[Difference, object]) -> bool:
+    """Report a user or role as dropped if there is a `reason`, and otherwise as moved. Return whether it moves.
+
+    `applies` is for `differences.check`, which may drop it too, or change `record`.
+    """
+    if reason := reason or differences.check(move, path, applies, record):
         move.report.log_in_again.append((kind, path, reason))
         return False
     move.report.moves[kind + "s"] += 1
-    if record.get("token_type") in _BATCH_TYPES:
-        move.batch_issuers.append(path)
     return True
 
 
 def settings_problem(move: Move, mount: MountEntry, record: Record, known: Collection[str]) -> str:
     """Return why the target would not enforce the settings of a user or role with the fields `known`, or ""."""
-    binds = record.get("token_strictly_bind_ip") and mount.type in move.source.binds_address
-    if binds and mount.type not in move.target.binds_address:
-        return f"{move.target.title} does not enforce its token_strictly_bind_ip"
     return templates.alias_metadata_problem(move, mount, record) or move.unknown_settings(record, {*known, *_HARMLESS})
+
+
+def token_differences(move: Move, mount: MountEntry, record: Record) -> dict[Difference, object]:
+    """Return which differences apply to the token settings that all users and roles have."""
+    address = differences.APPROLE_ADDRESS if mount.type == "approle" else differences.LOGIN_ADDRESS
+    return {
+        address: record.get("token_strictly_bind_ip") and mount.type != "token",
+        differences.BATCH_TOKENS: record.get("token_type") in _BATCH_TYPES,
+        differences.ALIAS_METADATA: templates.rules_with_alias_metadata(move, mount, record),
+    }
 
 
 def _login_problem(move: Move, mount: MountEntry, alias: str, record: Record, known: Collection[str]) -> str:
@@ -65,7 +75,7 @@ def convert_userpass(move: Move, mount: MountEntry) -> None:
         reason = _login_problem(move, mount, name, user, _USER_FIELDS)
         if not user.get("PasswordHash"):
             reason = "its password is stored without a hash"
-        if admit(move, "user", f"{mount.prefix}users/{name}", user, reason):
+        if admit(move, "user", f"{mount.prefix}users/{name}", user, reason, token_differences(move, mount, user)):
             stores.carry(key)
         stores.drop(key)
 
@@ -84,7 +94,7 @@ def convert_approle(move: Move, mount: MountEntry) -> None:
             record["secret_id_bound_cidrs"] = [network.strip() for network in oldest.split(",")]
         path, index = f"{mount.prefix}role/{name}", mount.data + role_id_key(salt, record["role_id"])
         reason = _login_problem(move, mount, record["role_id"], record, _ROLE_FIELDS)
-        if admit(move, "role", path, record, reason):
+        if admit(move, "role", path, record, reason, token_differences(move, mount, record)):
             stores.put_record(key, record)
             role = written = Role(name, record, ABSENT)
             if index in stores.old and index not in stores.new:
@@ -105,9 +115,9 @@ def _convert_secret_id(move: Move, mount: MountEntry, salt: bytes, role: Role, k
     if index not in stores.old or secret_ids.expired(secret, time.time()):
         return
     reason = move.unknown_settings(secret, _SECRET_ID_FIELDS)
-    if move.inward and not networks.within(secret.get("cidr_list") or (), roles.bound_cidrs(role.record)):
-        reason = f"{move.source.title} rejects it, because its networks are not within those of its role"
-    if admit(move, "secret_id", f"{mount.prefix}role/{role.name}/secret-id-accessor/{accessor}", secret, reason):
+    outside = not networks.within(secret.get("cidr_list") or (), roles.bound_cidrs(role.record))
+    path = f"{mount.prefix}role/{role.name}/secret-id-accessor/{accessor}"
+    if admit(move, "secret_id", path, secret, reason, {differences.SECRET_ID_NETWORKS: outside}):
         secret["secret_id_num_uses"] = secret.get("secret_id_num_uses") or secret.get("SecretIDNumUses", 0)
         stores.put_record(mount.data + role.folder + key.rpartition("/")[2], {**secret, "SecretIDNumUses": 0})
         stores.carry(index)
@@ -121,16 +131,25 @@ def convert_token_roles(move: Move) -> None:
         role |= {field: value for field, value in stored.items() if value is not None}
         for older in ("period", "explicit_max_ttl", "bound_cidrs"):
             role["token_" + older] = role["token_" + older] or role[older]
-        if admit(move, "token_role", f"auth/token/roles/{name}", role, _token_role_problem(move, role)):
+        mount = move.mounts["auth/token/"]
+        applies = token_differences(move, mount, role) | {
+            differences.NO_DEFAULT_POLICY: role["token_no_default_policy"] and not token_roles.lists_policies(role),
+            differences.ROOT_ROLE_NETWORKS: role["token_bound_cidrs"] and _issues_lasting_root_tokens(role),
+        }
+        reason = settings_problem(move, mount, role, _TOKEN_ROLE_FIELDS)
+        if admit(move, "token_role", f"auth/token/roles/{name}", role, reason, applies):
             move.stores.put_record(key, role)
         move.stores.drop(key)
 
 
-def _token_role_problem(move: Move, role: Record) -> str:
-    if move.outward and role["token_no_default_policy"] and not token_roles.lists_policies(role):
-        return f"{move.target.title} ignores token_no_default_policy in a role that lists no policies"
-    problem = templates.alias_metadata_problem(move, move.mounts["auth/token/"], role)
-    return problem or move.unknown_settings(role, _TOKEN_ROLE_FIELDS)
+def _issues_lasting_root_tokens(role: Record) -> bool:
+    """Return whether a token role can issue a root token that does not expire."""
+
+    def names_root(field: str) -> bool:
+        return "root" in role[field] or any(globs.matches("root", one.split("*")) for one in role[field + "_glob"])
+
+    allowed = names_root("allowed_policies") or not (role["allowed_policies"] or role["allowed_policies_glob"])
+    return allowed and not (names_root("disallowed_policies") or role["token_period"] or role["token_explicit_max_ttl"])
 
 
 def convert_lockouts(move: Move) -> None:
@@ -147,3 +166,8 @@ def convert_lockouts(move: Move) -> None:
             latest[place] = max(found, latest.get(place, found))
     for place, (_, value) in latest.items():
         move.stores.put(place, value)
+    if latest:
+        move.report.notes.append(
+            "Users and roles that are locked out stay locked out. Unless their mount sets lockout_duration, the "
+            "user_lockout block of the new servers decides for how long."
+        )

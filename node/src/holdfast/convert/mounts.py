@@ -13,7 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
-from holdfast.convert import encoding, kv, logins, role_methods
+from holdfast.convert import differences, encoding, kv, logins, losses, role_methods
 from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
 from holdfast.convert.report import listed
@@ -29,6 +29,7 @@ _PLAIN_IDENTITY = re.compile(
     r"|oidc_provider/(assignment/allow_all|provider/default)$"
 )
 _IDENTITY_TOKENS = ("oidc_tokens/", "oidc_provider/")
+_IDENTITY_OBJECTS = {"oidc_tokens/roles/": "role", "oidc_provider/client/": "client"}
 # Storage keys and settings of OpenBao's engines that Vault would ignore or misread.
 _OPENBAO_KEYS = {"jwt": ("cel/",), "oidc": ("cel/",), "pki": ("cel/",), "ssh": ("config/issuer/",)}
 _OPENBAO_SETTINGS = re.compile(rb'"(token_strictly_bind_ip|soft_deleted)":true')
@@ -87,9 +88,11 @@ def _identity(move: Move, mount: MountEntry) -> None:
             f"No login will update the members of these external groups, because their auth method stays behind: {frozen}."
         )
     stores.drop(*(key for key in stores.unclaimed(mount.data) if _PLAIN_IDENTITY.match(key, len(mount.data))))
-    if count := sum(stores.drop_below(mount.data + folder) for folder in _IDENTITY_TOKENS):
+    if sum(stores.drop_below(mount.data + folder) for folder in _IDENTITY_TOKENS):
+        objects = losses.counted(stores.old, _IDENTITY_OBJECTS, mount.data) or "no role or client"
         report.left_behind["identity-tokens"] = (
-            f"The settings for identity tokens and for being an OIDC provider ({count} stored records)."
+            f"The keys and settings for identity tokens and for being an OIDC provider, with {objects}. Services can "
+            "no longer get or verify these tokens, or sign users in through the cluster."
         )
 
 
@@ -147,10 +150,11 @@ def select(move: Move) -> None:
             move.mounts[mount.prefix] = mount
             continue
         move.left_mounts[mount.prefix] = mount
-        count = stores.drop_below(mount.data)
-        report.left_behind[mount.prefix] = f"This {mount.type} mount has {count} stored records, and {obstacle}."
-        if mount.prefix in move.source.reserved and mount.type != "kv" and not count:  # It is built in, and unused.
-            report.accepted.add(mount.prefix.strip("/"))
+        used = stores.drop_below(mount.data)
+        if (
+            used or mount.type == "kv" or mount.prefix not in move.source.reserved
+        ):  # Otherwise it is built in and empty.
+            report.left_behind[mount.prefix] = losses.of_mount(stores.old, mount, obstacle)
     for mount in built_in():
         move.mounts.setdefault(mount.prefix, mount)
     if stores.drop_below(UNMOUNTED_PREFIX) + stores.drop_below(MOVING_PREFIX):
@@ -166,7 +170,7 @@ def _read(move: Move) -> list[MountEntry]:
         stores.drop(key, *single)
     mounts = [MountEntry.from_dict(raw) for raw in found if raw.get("namespace_id") in (None, "", "root")]
     if len(mounts) < len(found):
-        move.report.left_behind["namespaces"] = "Namespaces do not move, and neither does anything in them."
+        move.report.left_behind["namespaces"] = losses.NAMESPACES
     paths = [mount.prefix for mount in mounts]
     if len(set(paths)) < len(paths):
         twice = listed(path for path in paths if paths.count(path) > 1)
@@ -199,8 +203,7 @@ def convert(move: Move) -> None:
             mount.more[kv.BACKEND_UUID] = str(uuid.uuid4())
         if mount.type == "token" and mount.config.get("token_type", "default") == "default":
             mount.config["token_type"] = "default-service"  # noqa: S105
-        if "batch" in mount.config.get("token_type", ""):
-            move.batch_issuers.append(mount.prefix)
+        differences.check(move, mount.prefix, {differences.BATCH_TOKENS: "batch" in mount.config.get("token_type", "")})
         KINDS[mount.table, mount.type].convert(move, mount)
         move.report.moves["mounts"] += 1
         if move.inward:
@@ -224,4 +227,4 @@ def drop_unmounted(move: Move) -> None:
     keys = [key for top in ("logical/", "auth/") for key in move.stores.unclaimed(top) if not key.startswith(known)]
     move.stores.drop(*keys)
     if keys:
-        move.report.left_behind["unmounted-data"] = f"Stored records that belong to no mount: {len(keys)}."
+        move.report.left_behind["unmounted-data"] = "Data that belongs to no mount, so that no client can read it."

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from holdfast.convert.identity import Identity
-from holdfast.convert.products import HOLDFAST, Product
+from holdfast.convert.products import AGENT_REGISTRY, HOLDFAST, Product
 from holdfast.convert.report import Report, listed
 from holdfast.convert.stores import Stores
 from holdfast.core.mounts.entry import MountEntry
@@ -25,7 +25,7 @@ class Move:
     - `identity`: the entities, groups and MFA enforcements of the source.
     - `lost_groups`: for each entity that has left a group in the conversion, the name of that group.
     - `aliases`: the name of each user or role ID, by mount accessor and the name under which holdfast locks it out.
-    - `batch_issuers`: the API paths of the mounts, roles and users that issue batch tokens.
+    - `affected`: the objects to which a row of `differences.TABLE` applies, by the name of the row.
     """
 
     source: Product
@@ -39,7 +39,7 @@ class Move:
     identity: Identity = field(default_factory=Identity)
     lost_groups: dict[str, str] = field(default_factory=dict)
     aliases: dict[tuple[str, str], str] = field(default_factory=dict, repr=False)
-    batch_issuers: list[str] = field(default_factory=list)
+    affected: dict[str, set[str]] = field(default_factory=dict)
 
     @property
     def inward(self) -> bool:
@@ -72,7 +72,7 @@ class Move:
 
     def serves(self, rule: Rule) -> bool:
         """Return False if all paths of a policy rule belong to something that does not move."""
-        return not rule.path.startswith((*self.left_mounts, "agent-registry/"))
+        return not rule.path.startswith((*self.left_mounts, AGENT_REGISTRY))
 
     def unknown_settings(self, record: Mapping[str, Any], known: Collection[str]) -> str:
         """Return a reason to drop a record that sets fields besides `known`, because they might restrict it, or ""."""

@@ -11,16 +11,16 @@ from collections.abc import Iterator
 from holdfast.api.table import router
 from holdfast.auth import settings
 from holdfast.auth.token.entry import WRAPPING
-from holdfast.convert import templates
+from holdfast.convert import differences, templates
 from holdfast.convert.encoding import unix_time
 from holdfast.convert.move import Move
-from holdfast.convert.products import OPENBAO, VAULT
-from holdfast.convert.report import listed
+from holdfast.convert.products import VAULT
 from holdfast.core.paths import Paths
 from holdfast.core.policy import hcl
 from holdfast.core.policy.acl import Acl, Permission, Rule
 from holdfast.core.policy.parser import all_rules
-from holdfast.core.policy.store import DEFAULT_POLICY, PREFIX
+from holdfast.core.policy.store import ALLOWS_SLASHES, DEFAULT_POLICY, PREFIX
+from holdfast.core.upgrade_guard import FORMAT_MARKERS, TEMPLATE_SLASHES_FORMAT
 from holdfast.hcl import syntax
 
 _API = "sys/policies/acl/"
@@ -39,33 +39,54 @@ def convert(move: Move) -> None:
             stores.drop(key)
             continue
         try:
+            if _API + name in move.target.reserved and _is_vaults_control_group(
+                text
+            ):  # An earlier move has brought it.
+                stores.drop(key)
+                continue
             if name == "default" and "scan" in move.target.lacks and '"scan"' in text and _is_built_in(text):
                 text = text.replace(', "scan"', "")
                 move.report.replaced_policies.append(name)
             problem = "it has an expiration" if expires else next(_problems(move, name, text, paths), "")
         except hcl.PolicySyntaxError as error:
             problem = str(error)
-        if problem:
-            move.report.problems.append(
-                f"the policy {name} cannot move to {move.target.title} ({problem}); change or delete it, and save a new "
-                "snapshot"
-            )
-        if move.target is OPENBAO:
-            record |= templates.settings(move.policies.get(name, ()))
-        stored[name] = record
-        if move.inward:
+        _refuse(move, name, problem)
+        new = templates.converted(move, record, move.policies.get(name, ()))
+        stored[name] = record, new
+        if not move.inward:
+            stores.put_record(key, {**new, "Raw": text, "Version": 2, "Templated": "{{" in text})
+        elif new == record:
             stores.carry(key)
         else:
-            stores.put_record(key, {**record, "Raw": text, "Version": 2, "Templated": "{{" in text})
+            stores.put_record(key, new)
         move.report.moves["policies"] += 1
+    if any(ALLOWS_SLASHES in new for _, new in stored.values()):
+        stores.put(FORMAT_MARKERS[TEMPLATE_SLASHES_FORMAT], b"%d" % TEMPLATE_SLASHES_FORMAT)
     _report_differences(move, paths)
     templates.report(move, stored)
+
+
+def _refuse(move: Move, name: str, problem: str) -> None:
+    """Refuse the conversion if a policy has a `problem`."""
+    if problem:
+        move.report.problems.append(
+            f"the policy {name} cannot move to {move.target.title} ({problem}); change or delete it, and save a new "
+            "snapshot"
+        )
 
 
 def _is_built_in(text: str) -> bool:
     """Return whether a policy has only rules of the built-in default policy, of this version or an earlier one."""
     built_in = hcl.parse(DEFAULT_POLICY)[1]
     return all(block in built_in for block in hcl.parse(text)[1])
+
+
+def _is_vaults_control_group(text: str) -> bool:
+    """Return whether a policy has the rules of Vault's built-in policy control-group."""
+    return dict(hcl.parse(text)[1]) == {
+        "cubbyhole/control-group": {"capabilities": ["update", "create", "read"]},
+        "sys/wrapping/unwrap": {"capabilities": ["update"]},
+    }
 
 
 def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
@@ -100,12 +121,8 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
             harmless = {"deny", "sudo", "scan", *(("list", "read") if "list" in granted else ())}
             same_object = path.removeprefix("/").removesuffix("*").lower() == rule.path.lower()
             differs = not same_object and not granted - harmless <= set(literal.capabilities(rule.path))
-        if differs:
-            yield f'only holdfast applies the rule for "{path}" to "{rule.path}"'
-    for path, rule in rules if move.outward else ():
-        denied = [value for values in rule.permission.denied.values() for value in values if isinstance(value, str)]
-        if any(value == "*" or "*" in value[1:-1] for value in denied):
-            yield f'path "{path}": only holdfast reads a * alone or inside a value of denied_parameters as a wildcard'
+        if reason := differences.check(move, _API + name, {differences.RESPELLED_PATH: differs}):
+            yield f'holdfast reads the path "{path}" as "{rule.path}", but {reason}'
 
 
 def _repeated_attribute(text: str) -> str:
@@ -147,13 +164,22 @@ def _depends_on_spelling(rule: Rule, paths: Paths) -> bool:
 
 def _report_differences(move: Move, paths: Paths) -> None:
     """Report the policies whose text moves, but whose effect depends on the product."""
-    report, target = move.report, move.target.title
-    rules = [(name, rule) for name, found in move.policies.items() for rule in found if move.serves(rule)]
-    if move.outward and (names := listed(name for name, rule in rules if _depends_on_spelling(rule, paths))):
-        report.left_behind["strict-matching"] = (
-            f"In {target}, a client may avoid a rule that denies a path or a parameter by spelling it differently, such "
-            f"as in capitals. These policies have such rules: {names}."
-        )
-    if move.inward and (names := listed(name for name, rule in rules if any(rule.permission.allowed.values()))):
-        report.notes.append(f"holdfast also accepts other spellings of the allowed_parameters in: {names}.")
-    report.notes.append(f"A policy rule with a wildcard also matches API paths that only {target} has.")
+    kv1 = [one for one in move.mounts.values() if one.type == "kv" and (one.options or {}).get("version") != "2"]
+    for name, rules in move.policies.items() if move.involves_holdfast else ():
+        problem = ""
+        for rule in filter(move.serves, rules):
+            permission, spelling = rule.permission, _depends_on_spelling(rule, paths)
+            denied = [value for values in permission.denied.values() for value in values]
+            in_kv1 = (_overlap(rule, Rule(mount.prefix, True, False, permission)) for mount in kv1)
+            applies = {
+                differences.STRICT_MATCHING: spelling,
+                differences.PARAMETER_VALUES: any(permission.allowed.values()) or (denied and not spelling),
+                differences.DENIED_WILDCARDS: any(
+                    isinstance(one, str) and (one == "*" or "*" in one[1:-1]) for one in denied
+                ),
+                differences.PAGINATION: permission.page and ("scan" in permission.capabilities or any(in_kv1)),
+            }
+            if reason := differences.check(move, _API + name, applies):
+                problem = f'path "{rule.path}": {reason}'
+        _refuse(move, name, problem)
+    move.report.notes.append(f"A policy rule with a wildcard also matches API paths that only {move.target.title} has.")

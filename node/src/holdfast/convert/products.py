@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from holdfast.barrier.key_upgrades import ROOT_KEY_KEY
 from holdfast.core.login import lockout
 
+AGENT_REGISTRY = "agent-registry/"  # A mount that Vault 2 creates by itself.
+
 
 @dataclass(frozen=True, slots=True)
 class Product:
@@ -15,7 +17,6 @@ class Product:
 
     - `whole_tables`: whether each mount table is one stored value, instead of one value for each mount.
     - `has_mfa`: whether it has login MFA.
-    - `binds_address`: the auth methods in which it enforces `token_strictly_bind_ip`.
     - `lacks`: the seal types, and the capabilities and attributes of policy rules, that only other products support.
     - `reserved`: the API paths that it uses for built-in mounts and policies which other products do not have.
     """
@@ -26,15 +27,12 @@ class Product:
     lockouts: str = lockout.PREFIX
     whole_tables: bool = False
     has_mfa: bool = True
-    binds_address: tuple[str, ...] = ()
     lacks: tuple[str, ...] = ()
     reserved: tuple[str, ...] = ()
 
 
-HOLDFAST = Product(
-    "holdfast", "holdfast", has_mfa=False, binds_address=("approle", "userpass", "jwt", "oidc", "kubernetes")
-)
-OPENBAO = Product("openbao", "OpenBao", binds_address=("userpass", "jwt", "oidc", "kubernetes"))
+HOLDFAST = Product("holdfast", "holdfast", has_mfa=False)
+OPENBAO = Product("openbao", "OpenBao")
 VAULT = Product(
     "vault",
     "Vault",
@@ -50,6 +48,6 @@ VAULT = Product(
         "mfa_methods",  # The community edition accepts these two, but does not enforce them.
         "control_group",
     ),
-    reserved=("agent-registry/", "sys/policies/acl/control-group"),
+    reserved=(AGENT_REGISTRY, "sys/policies/acl/control-group"),
 )
 PRODUCTS = {product.name: product for product in (HOLDFAST, OPENBAO, VAULT)}

@@ -20,9 +20,10 @@ class Report:
     """The outcome of a conversion.
 
     - `accepted`: the names of what the operator agrees to leave behind, without slashes at the ends.
-    - `left_behind`: a sentence for each thing that the target cannot serve, by name.
+    - `left_behind`: a text for each thing that the target cannot serve, and for each change of behaviour, by name.
     - `log_in_again`: the kind, name and reason of each token or login that does not move.
     - `kept_tokens`: the accessors of the only tokens that move, or None if all move that `log_in_again` does not name.
+    - `changed_settings`: the API path and the field of each setting that is changed to keep a behaviour.
     """
 
     source: str
@@ -36,6 +37,7 @@ class Report:
     log_in_again: list[tuple[str, str, str]] = field(default_factory=list)
     kept_tokens: list[str] | None = None
     replaced_policies: list[str] = field(default_factory=list)
+    changed_settings: list[tuple[str, str]] = field(default_factory=list)
     audit_files: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
@@ -68,6 +70,7 @@ class Report:
             ],
             "kept_tokens": self.kept_tokens,
             "replaced_policies": self.replaced_policies,
+            "changed_settings": [{"name": name, "field": setting} for name, setting in sorted(self.changed_settings)],
             "audit_files": self.audit_files,
             "notes": self.notes,
         }

@@ -6,13 +6,15 @@ All products store their settings and roles alike. A mount or role moves only if
 
 from __future__ import annotations
 
-from holdfast.auth import kubernetes
+from holdfast.auth import kubernetes, signatures
 from holdfast.auth.jwt import schemas as jwt
 from holdfast.auth.records import Record
 from holdfast.auth.role_method import CONFIG, ROLES, SETTINGS
-from holdfast.convert import logins
+from holdfast.convert import differences, logins
+from holdfast.convert.differences import Difference
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import MountEntry
+from holdfast.logical.numbers import Number
 from holdfast.logical.response import ApiError
 
 _KUBERNETES = "kubernetes"
@@ -44,8 +46,7 @@ def obstacle(move: Move, mount: MountEntry) -> str:
 def convert(move: Move, mount: MountEntry) -> None:
     """Move the settings of a mount, and those of its roles that the target enforces."""
     stores, schema = move.stores, _SCHEMAS[mount.type][1]
-    if mount.data + CONFIG in stores.old:
-        _convert_config(move, mount)
+    role_types = set()
     for key in stores.unclaimed(mount.data + ROLES):
         role = stores.record(key)
         if mount.type != _KUBERNETES:
@@ -53,40 +54,51 @@ def convert(move: Move, mount: MountEntry) -> None:
         elif move.inward:
             role["bound_cidrs"] = role.pop(_FOREIGN_CIDRS, None) or role.get("bound_cidrs")
         role = SETTINGS.new() | schema.new() | role
-        if logins.admit(move, "role", mount.prefix + key.removeprefix(mount.data), role, _problem(move, mount, role)):
+        applies = logins.token_differences(move, mount, role) | {differences.NUMERIC_CLAIMS: _binds_a_number(role)}
+        path = mount.prefix + key.removeprefix(mount.data)
+        if logins.admit(move, "role", path, role, _problem(move, mount, role), applies):
+            role_types.add(role.get("role_type", ""))
             if mount.type == _KUBERNETES and move.outward:
                 role[_FOREIGN_CIDRS] = role["bound_cidrs"]
             stores.put_record(key, role)
         stores.drop(key)
+    if mount.data + CONFIG in stores.old:
+        config = stores.record(mount.data + CONFIG)
+        if mount.type == _KUBERNETES:
+            config.setdefault("disable_iss_validation", False)  # Versions without this setting always check the issuer.
+        applies = _of_kubernetes(config) if mount.type == _KUBERNETES else _of_jwt(move, config, role_types)
+        differences.check(move, mount.prefix + CONFIG, applies, config)
+        for name in ("jwt_validation_pubkeys", "pem_keys") if move.outward else ():
+            if config.get(name):  # The other products read one key from each item.
+                config[name] = [block for text in config[name] for block in signatures.usable_blocks(text)]
+        stores.put_record(mount.data + CONFIG, config)
 
 
-def _convert_config(move: Move, mount: MountEntry) -> None:
-    config, is_kubernetes = move.stores.record(mount.data + CONFIG), mount.type == _KUBERNETES
-    if is_kubernetes:
-        config.setdefault("disable_iss_validation", False)  # Versions without this setting always check the issuer.
-    target, complete = move.target.title, config.get("ca_cert") and config.get("token_reviewer_jwt")
-    notes = (
-        (
-            is_kubernetes and move.inward and not (complete or config.get("disable_local_ca_jwt")),
-            f"holdfast does not read the files of a pod. If {mount.prefix} relies on them, set its kubernetes_ca_cert "
-            "and token_reviewer_jwt.",
-        ),
-        (
-            is_kubernetes and move.outward and not config.get("ca_cert"),
-            f"Unless {target} runs in a pod, nobody can log in at {mount.prefix} until you set its kubernetes_ca_cert.",
-        ),
-        (
-            is_kubernetes and not (config["disable_iss_validation"] or config.get("issuer")),
-            f"{mount.prefix} validates the issuer but names none. holdfast then demands kubernetes/serviceaccount, and "
-            "OpenBao and Vault accept any. Set its issuer or disable_iss_validation.",
-        ),
-        (
-            move.outward and config.get("oidc_client_id") and not config.get("oidc_client_secret"),
-            f"In {target}, nobody can log in with a browser at {mount.prefix} until you set its oidc_client_secret.",
-        ),
-    )
-    move.report.notes += (note for applies, note in notes if applies)
-    move.stores.put_record(mount.data + CONFIG, config)
+def _binds_a_number(role: Record) -> bool:
+    bound = (role.get("bound_claims") or {}).values()
+    values = (one for value in bound for one in (value if isinstance(value, list) else [value]))
+    return any(isinstance(one, int | float | Number) and not isinstance(one, bool) for one in values)
+
+
+def _of_jwt(move: Move, config: Record, role_types: set[str]) -> dict[Difference, object]:
+    """Return which differences apply to the settings of a JWT or OIDC mount that has roles of these types."""
+    url, issuer = config.get("oidc_discovery_url"), config.get("bound_issuer")
+    return {
+        # All products check the issuer of a browser login. Out of holdfast, the check must also hold for later roles.
+        differences.JWT_ISSUER: url and not issuer and (move.outward or "jwt" in role_types),
+        differences.DISCOVERY_URL: url,
+        differences.PROVIDER_PROXY: url or config.get("jwks_url"),
+        differences.CLIENT_SECRET: config.get("oidc_client_id") and not config.get("oidc_client_secret"),
+    }
+
+
+def _of_kubernetes(config: Record) -> dict[Difference, object]:
+    """Return which differences apply to the settings of a Kubernetes mount."""
+    return {
+        differences.KUBERNETES_ISSUER: not (config["disable_iss_validation"] or config.get("issuer")),
+        differences.KUBERNETES_CA: not config.get("ca_cert"),
+        differences.KUBERNETES_REVIEWER: not (config.get("token_reviewer_jwt") or config.get("disable_local_ca_jwt")),
+    }
 
 
 def _problem(move: Move, mount: MountEntry, role: Record) -> str:

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import BinaryIO
 
 from holdfast.barrier.keyring import BarrierError
-from holdfast.convert import audit, logins, mounts, policies, system, tokens, unlock
+from holdfast.convert import audit, differences, logins, mounts, policies, system, tokens, unlock
 from holdfast.convert.credentials import Credentials
 from holdfast.convert.encoding import unix_time
 from holdfast.convert.move import Move
-from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
+from holdfast.convert.products import AGENT_REGISTRY, HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.convert.report import ConversionError, Report, listed
 from holdfast.convert.spool import Progress, Spool
 from holdfast.convert.stores import Stores
@@ -108,15 +108,11 @@ def _record_version(move: Move) -> None:
 def _add_notes(move: Move) -> None:
     report = move.report
     if move.inward:
-        if move.batch_issuers:
-            report.left_behind["batch-tokens"] = (
-                f"Batch tokens stop working, and these issue service tokens instead: {listed(move.batch_issuers)}."
-            )
         report.notes += (
             "Batch tokens and wrapping tokens in JWT format stop working. A snapshot does not show who holds them.",
             "holdfast does not encrypt the names of KV version 2 secrets, so anyone with a snapshot can read them.",
         )
-    if unused := report.accepted - {name.strip("/") for name in report.left_behind}:
+    if unused := report.accepted - {name.strip("/") for name in (*report.left_behind, AGENT_REGISTRY)}:
         report.notes.append(f"These names match nothing that is left behind: {listed(unused)}.")
 
 
@@ -131,7 +127,8 @@ _STEPS = (
     audit.convert,
     system.convert,
     mounts.drop_unmounted,
-    system.refuse_unclaimed,
+    system.drop_unknown,
+    differences.report,
     _add_notes,
 )
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The old and the new state of a conversion, in plaintext.
 
-A rule claims each old key by carrying, taking or dropping it. Keys that remain unclaimed refuse the conversion.
+A rule claims each old key by carrying, taking or dropping it. Keys that remain unclaimed need the operator's consent.
 """
 
 from __future__ import annotations

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 import time
 import uuid
-from dataclasses import dataclass
+from collections import defaultdict
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -23,6 +25,7 @@ from holdfast.auth.token.signed import SIGNING_KEY
 from holdfast.barrier.key_upgrades import ROOT_KEY_KEY, UPGRADES, upgrade_entries
 from holdfast.barrier.keyring import KEYRING_KEY
 from holdfast.cluster.ca import RAFT_TLS_KEY
+from holdfast.convert import losses
 from holdfast.convert.encoding import time_text
 from holdfast.convert.move import Move
 from holdfast.convert.products import OPENBAO, VAULT
@@ -47,13 +50,14 @@ class Rule:
     """The rule for some storage keys. One that ends in "/" stands for all keys below it.
 
     `carried` says when they move unchanged. Otherwise they are dropped, which needs the operator's consent if the rule
-    has a `name`. `what` then describes the loss.
+    has a `name`. `what` then describes the loss, and `objects` says what to count.
     """
 
     keys: tuple[str, ...]
     carried: str
     name: str = ""
     what: str = ""
+    objects: losses.Folders = field(default_factory=dict)
 
 
 # The values of these keys are not encrypted with a data key.
@@ -67,19 +71,43 @@ RULES = (
     Rule((RAFT_TLS_KEY, LEADER_KEY, "core/leader/", "core/lock", "core/initialize-lock", "raftchunking/"), NEVER),
     Rule(("autopilot/", "core/raft/autopilot/state", "core/cluster/local/name", "core/cluster/feature-flags"), NEVER),
     Rule((*FORMAT_MARKERS.values(), VERSIONS, "core/moved/", "core/status/self-init"), NEVER),
-    Rule(("sys/metrics/", "sys/counters/", "sys/billing/", "sys/activation-flags"), NEVER),
+    Rule(("sys/metrics/", "sys/counters/", "sys/billing/", "pki-certificate-counts/", "sys/activation-flags"), NEVER),
     Rule(("core/wrapping/jwtkey", "core/sscGenCounter/", "core/group-policy-application-mode"), TO_VAULT),
     Rule(("sys/quotas/config", "sys/quotas/default_rate_limit_exempt_paths_toggle"), TO_VAULT),
     # What operators have set up.
-    Rule(("namespaces/", "core/namespaces/"), NEVER, "namespaces", "Namespaces, with all their secrets and tokens"),
-    Rule(("core/plugin-catalog/", "core/plugin-runtime-catalog/"), NEVER, "plugins", "The catalog of external plugins"),
-    Rule(("sys/workflows/",), NEVER, "workflows", "Workflows"),
-    Rule(("sys/login-mfa/", "sys/mfa/"), TO_VAULT, "mfa", "MFA methods, and the logins that require them"),
-    Rule(("sys/quotas/",), TO_VAULT, "quotas", "Quotas"),
-    Rule(("sys/config/cors",), TO_VAULT, "cors", "The CORS settings"),
-    Rule(("sys/password_policy/",), TO_VAULT, "password-policies", "Password policies"),
-    Rule(("sys/uiconfig", "sys/uiconfig_plaintext", "sys/config/ui/"), TO_VAULT, "ui", "The settings of the web UI"),
-    Rule(_BACKUPS, TO_VAULT, "key-backups", "The stored backups of PGP-encrypted key shares"),
+    Rule(
+        ("namespaces/", "core/namespaces/"), NEVER, "namespaces", losses.NAMESPACES, {"core/namespaces/": "namespace"}
+    ),
+    Rule(
+        ("core/plugin-catalog/", "core/plugin-runtime-catalog/"),
+        NEVER,
+        "plugins",
+        "External plugins are no longer registered.",
+        {"core/plugin-catalog/": "plugin", "core/plugin-runtime-catalog/": "plugin runtime"},
+    ),
+    Rule(("sys/workflows/",), NEVER, "workflows", "Workflows can no longer be run.", {"sys/workflows/": "workflow"}),
+    Rule(
+        ("sys/login-mfa/", "sys/mfa/"),
+        TO_VAULT,
+        "mfa",
+        "MFA does not move, and neither do the logins that require it.",
+        {"sys/login-mfa/method/": "method", "sys/login-mfa/enforcement/": "login enforcement"},
+    ),
+    Rule(("sys/quotas/",), TO_VAULT, "quotas", "Quotas no longer limit requests.", {_QUOTAS: "rate limit"}),
+    Rule(
+        ("sys/config/cors",), TO_VAULT, "cors", "Without the CORS settings, pages of other origins cannot use the API."
+    ),
+    Rule(
+        ("sys/password_policy/",),
+        TO_VAULT,
+        "password-policies",
+        "Passwords can no longer be generated from password policies.",
+        {"sys/password_policy/": "password policy"},
+    ),
+    Rule(
+        ("sys/uiconfig", "sys/uiconfig_plaintext", "sys/config/ui/"), TO_VAULT, "ui", "The web UI loses its settings."
+    ),
+    Rule(_BACKUPS, TO_VAULT, "key-backups", "The stored backups of PGP-encrypted key shares can no longer be read."),
 )
 
 
@@ -99,7 +127,8 @@ def convert(move: Move) -> None:
         elif keys:
             stores.drop(*keys)
             if rule.name:
-                move.report.left_behind[rule.name] = f"{rule.what} ({len(keys)} stored records)."
+                objects = losses.counted(stores.old, rule.objects)
+                move.report.left_behind[rule.name] = rule.what + (f" The snapshot has {objects}." if objects else "")
     root_key = upgrade_entries(stores.keyring, stores.keyring)[ROOT_KEY_KEY]
     stores.put(move.target.root_key, stores.keyring.decrypt(ROOT_KEY_KEY, root_key))
     if move.inward:
@@ -112,12 +141,21 @@ def convert(move: Move) -> None:
         stores.put_record(VERSIONS + _FIRST_OPENBAO, installed)
 
 
-def refuse_unclaimed(move: Move) -> None:
-    """Refuse the conversion if any key is left that no rule has claimed."""
-    if keys := move.stores.unclaimed():
-        move.report.problems.append(
-            f"the snapshot has records that this version of holdfast does not know, at {listed(map(place_of, keys))}; "
-            "use a later version, or remove the feature that stores them and save a new snapshot"
+def drop_unknown(move: Move) -> None:
+    """Drop the keys that no rule has claimed, which needs the operator's consent for each area that has some."""
+    mounts, areas = {mount.data: mount.prefix for mount in move.mounts.values()}, defaultdict(list)
+    for key in move.stores.unclaimed():
+        first, second, third, *_ = (*key.split("/"), "", "")
+        if prefix := mounts.get(f"{first}/{second}/"):
+            area = prefix + third
+        else:  # Deeper segments may be dates or IDs, and the name must be the same in the next snapshot.
+            area = f"{first}/{second}" if first in ("core", "sys") else first
+        areas["-".join(["unknown", *re.findall(r"\w+", area, re.ASCII)])].append(key)
+    for name, keys in areas.items():
+        move.stores.drop(*keys)
+        move.report.left_behind[name] = (
+            f"This version of holdfast does not know the data at {listed(map(place_of, keys))}. It might hold a "
+            "restriction, which the new cluster would not enforce. Find out which feature stores it before you accept this."
         )
 
 

@@ -4,9 +4,11 @@
 | Value                         | holdfast  | OpenBao                 | Vault                  |
 |-------------------------------|-----------|-------------------------|------------------------|
 | empty                         | no rule   | applies                 | applies                |
-| with /                        | only deny | if the policy allows it | applies                |
+| with /                        | see below | if the policy allows it | applies                |
 | with * or +                   | only deny | if the policy allows it | depends on the version |
 | of a group whose name has a . | applies   | no rule                 | no rule                |
+
+In holdfast, a value with a slash always denies, and grants if the policy allows it.
 """
 
 from __future__ import annotations
@@ -16,11 +18,13 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping
 
 from holdfast.auth.records import Record
+from holdfast.convert.differences import TEMPLATE_VALUES
 from holdfast.convert.move import Move
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.core.policy.acl import Rule
+from holdfast.core.policy.store import ALLOWS_SLASHES
 from holdfast.identity.profile import Profile
 
 _SLASHES, _WILDCARDS = "AllowSlashesInIdentityTemplates", "AllowWildcardsInIdentityTemplates"
@@ -33,10 +37,14 @@ _UNUSUAL = re.compile(r"^$|[/*+]")
 _OTHER_PATHS = re.compile(r"^\+?$|/|\*$")  # An unusual value that names more than itself, unlike a+b.
 
 
-def settings(rules: Collection[Rule]) -> Record:
-    """Return the settings with which OpenBao expands the templates of one of holdfast's policies most like holdfast."""
-    denying = {_denies(rule) for rule in rules if _CHOSEN_VALUE.search(rule.path)}
-    return dict.fromkeys((_SLASHES, _WILDCARDS), denying == {True})
+def converted(move: Move, policy: Record, rules: Collection[Rule]) -> Record:
+    """Return a stored policy with the settings by which the target expands its templates most like the source."""
+    slashes = bool(policy.get(ALLOWS_SLASHES if move.source is HOLDFAST else _SLASHES))
+    policy = {name: value for name, value in policy.items() if name != ALLOWS_SLASHES}
+    if move.target is OPENBAO:
+        only_denies = {_denies(rule) for rule in rules if _CHOSEN_VALUE.search(rule.path)} == {True}
+        return policy | {_SLASHES: only_denies or (slashes and move.source is HOLDFAST), _WILDCARDS: only_denies}
+    return policy | {ALLOWS_SLASHES: True} if slashes and move.inward else policy
 
 
 def _denies(rule: Rule) -> bool:
@@ -70,16 +78,16 @@ def _applies(product: Product, policy: Record, rule: Rule, values: list[str | No
     if product is HOLDFAST and _denies(rule) and any(_WILDCARD.search(value or "") for value in values):
         return {True, False}  # It denies only the path that has that very character.
     if product is HOLDFAST:
-        return {_denies(rule) or not (slash or wildcard)}
+        return {_denies(rule) or not (wildcard or (slash and not policy.get(ALLOWS_SLASHES)))}
     if product is OPENBAO:
         return {bool((policy.get(_SLASHES) or not slash) and (policy.get(_WILDCARDS) or not wildcard))}
     return {True, not wildcard}
 
 
-def report(move: Move, stored: Mapping[str, Record]) -> None:
+def report(move: Move, stored: Mapping[str, tuple[Record, Record]]) -> None:
     """Refuse policies whose templates would give an existing entity more, and ask for consent to other differences.
 
-    `stored` has the record of each policy that moves.
+    `stored` has the old and the new record of each policy that moves.
     """
     served = [(name, rule) for name, found in move.policies.items() for rule in found if move.serves(rule)]
     rules = [(name, rule, _TEMPLATE.findall(rule.path)) for name, rule in served if "{{" in rule.path]
@@ -90,16 +98,19 @@ def report(move: Move, stored: Mapping[str, Record]) -> None:
         move.source is OPENBAO and list(map(int, re.findall(r"\d+", move.report.version))) < _FIRST_WITH_SETTINGS
     )
     gains, unusual = defaultdict(set), set()
+    used = {template for _, _, templates in rules for template in templates}
     for profile in move.identity.profiles() if rules else ():
         foreign = _foreign_values(profile)
-        old, new = (profile.values if one is HOLDFAST else foreign for one in (move.source, move.target))
+        old, new = (profile.values(used) if one is HOLDFAST else foreign for one in (move.source, move.target))
         for name, rule, templates in rules:
             before, after = ([values.get(template) for template in templates] for values in (old, new))
             odd = [value for value in (*before, *after) if value is not None and _UNUSUAL.search(value)]
             if before == after and not odd:
                 continue
-            policy = {_SLASHES: True, _WILDCARDS: True} if is_earlier else stored[name]
-            did, will = _applies(move.source, policy, rule, before), _applies(move.target, policy, rule, after)
+            did = _applies(
+                move.source, {_SLASHES: True, _WILDCARDS: True} if is_earlier else stored[name][0], rule, before
+            )
+            will = _applies(move.target, stored[name][1], rule, after)
             if None not in before or None not in after:
                 unusual.add(name)
             if _denies(rule):
@@ -121,15 +132,22 @@ def report(move: Move, stored: Mapping[str, Record]) -> None:
     else:
         effect = f"Some entities have unusual template values, which {move.target.title} may treat differently"
     if unusual:
-        move.report.left_behind["template-values"] = f"{effect}. These policies are affected: {listed(unusual)}."
+        names = ", ".join(sorted(unusual))
+        move.report.left_behind[TEMPLATE_VALUES.name] = f"{effect}. These policies are affected: {names}."
+
+
+def rules_with_alias_metadata(move: Move, mount: MountEntry, record: Record) -> list[tuple[str, Rule]]:
+    """Return the rules, with their policies, that use the metadata which Vault gives the aliases of a user or role."""
+    names = {
+        f"identity.entity.aliases.{mount.accessor}.custom_metadata.{key}" for key in record.get("alias_metadata") or ()
+    }
+    policies = move.policies.items() if names else ()
+    return [(name, rule) for name, rules in policies for rule in rules if names & {*_TEMPLATE.findall(rule.path)}]
 
 
 def alias_metadata_problem(move: Move, mount: MountEntry, record: Record) -> str:
     """Return why a user or role cannot move if a deny rule needs the metadata that Vault gives its aliases, or ""."""
-    names = {
-        f"identity.entity.aliases.{mount.accessor}.custom_metadata.{key}" for key in record.get("alias_metadata") or ()
-    }
-    for policy, rules in move.policies.items() if names else ():
-        if any(_denies(rule) and not names.isdisjoint(_TEMPLATE.findall(rule.path)) for rule in rules):
+    for policy, rule in rules_with_alias_metadata(move, mount, record):
+        if _denies(rule):
             return f"{move.target.title} ignores its alias_metadata, which a deny rule of the policy {policy} needs"
     return ""

@@ -16,7 +16,7 @@ from holdfast.auth.token import records
 from holdfast.auth.token.entry import WRAPPING, TokenEntry
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, PARENT_PREFIX, SALT_KEY, salted_id
 from holdfast.auth.token.signed import SIGNING_KEY, token_id
-from holdfast.convert import foreign_tokens
+from holdfast.convert import differences, foreign_tokens
 from holdfast.convert.foreign_tokens import LEASE_INDEX, LEASES
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import AUTH_PATH
@@ -69,6 +69,8 @@ def _movable(move: Move, tokens: list[_Token]) -> list[_Token]:
     """Return the tokens of OpenBao or Vault that move, and report the others. A token moves only with its parent."""
     moving: dict[str, _Token] = {}
     for token, parent in _parents_first(tokens):
+        if parent is None or parent.name in moving:
+            token.problem = token.problem or _check_differences(move, token.entry)
         if not token.problem and (parent is None or parent.name in moving):
             moving[token.name] = token
     for token in tokens:
@@ -177,16 +179,19 @@ def _read_own(move: Move) -> Iterator[_Token]:
         entry = TokenEntry.from_bytes(move.stores.read(key))
         issuer = (entry.internal_meta or {}).get("mount_accessor")
         if entry.num_uses >= 0 and not entry.expired() and (issuer is None or issuer in accessors):
-            yield _Token(key.removeprefix(ID_PREFIX), key, entry, _own_problem(move, entry))
+            problem = _check_differences(move, entry) or move.unknown_settings(entry.more, ())
+            yield _Token(key.removeprefix(ID_PREFIX), key, entry, problem)
 
 
-def _own_problem(move: Move, entry: TokenEntry) -> str:
-    """Return why a token of holdfast would be less restricted in the target, or "" if it would not."""
-    if entry.bound_cidrs and not entry.ttl:
-        return f"{move.target.title} ignores the bound_cidrs of a token that does not expire"
-    if entry.role and entry.renewable and (entry.explicit_max_ttl or entry.period):
-        return f"{move.target.title} ignores its own period and explicit_max_ttl when it renews a role's token"
-    return move.unknown_settings(entry.more, ())
+def _check_differences(move: Move, entry: TokenEntry) -> str:
+    """Report how the target treats a token differently. Return why it cannot move, or "" if it can."""
+    applies = {
+        differences.TOKEN_NETWORKS: entry.bound_cidrs and not entry.ttl,
+        differences.TOKEN_RENEWAL: entry.role and entry.renewable and (entry.explicit_max_ttl or entry.period),
+    }
+    # A role may have thousands of tokens, and it is what the operator knows.
+    name = f"tokens of auth/token/roles/{entry.role}" if entry.role else f"the token with the accessor {entry.accessor}"
+    return differences.check(move, name, applies)
 
 
 def _move_out(move: Move, salt: bytes) -> None:

@@ -68,7 +68,7 @@ class HoldfastCore(ServingState):
         self._limits = limits or TtlLimits()
         self._lockouts = lockouts
         self.seals = seals or ConfiguredSeals()
-        self._paths = paths
+        self.paths = paths
         self._unsealing: asyncio.Task[None] | None = None
         cluster = self.cluster
         self.ha_only = storage.shared and cluster is not None
@@ -297,7 +297,7 @@ class HoldfastCore(ServingState):
             keyring,
             used,
             self.seals,
-            self._paths,
+            self.paths,
             self.audit,
             logger=self._logger,
             api_addr=self.api_addr if self.ha_only else "",

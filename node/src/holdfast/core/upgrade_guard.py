@@ -20,14 +20,20 @@ SAFEGUARDS_FORMAT: Final = (
 )
 ROLES_AND_MOVES_FORMAT: Final = 4  # The first format with token roles, moves of mounts and upgrades of KV mounts.
 IDENTITY_FORMAT: Final = 4  # The first format with entities, groups, and JWT, OIDC and Kubernetes logins.
-# A marker that is stored when an auth method is configured. It is a key because a snapshot reveals keys but not values.
+TEMPLATE_SLASHES_FORMAT: Final = 5  # The first format with policies that allow slashes in identity templates.
+# For each format, a marker that is stored with its auth methods or policies. A snapshot reveals keys but not values.
 FORMAT_MARKER_KEY = "core/format"
-FORMAT_MARKERS = {SAFEGUARDS_FORMAT: FORMAT_MARKER_KEY, IDENTITY_FORMAT: "core/format-4"}  # By the method's format.
+FORMAT_MARKERS = {
+    SAFEGUARDS_FORMAT: FORMAT_MARKER_KEY,
+    IDENTITY_FORMAT: "core/format-4",
+    TEMPLATE_SLASHES_FORMAT: "core/format-5",
+}
 MOVING_PREFIX = "core/moving/"  # Followed by the ID of a move of a mount whose old tokens are still being revoked.
 # For each format, the prefixes of the storage keys that exist only if its features are in use.
 _PREFIXES = {
     SAFEGUARDS_FORMAT: (FORMAT_MARKER_KEY, "audit/"),
     IDENTITY_FORMAT: (ROLE_PREFIX, MOVING_PREFIX, identity.PREFIX, FORMAT_MARKERS[IDENTITY_FORMAT]),
+    TEMPLATE_SLASHES_FORMAT: (FORMAT_MARKERS[TEMPLATE_SLASHES_FORMAT],),
 }
 
 

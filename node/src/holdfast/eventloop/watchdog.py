@@ -118,12 +118,6 @@ def watch() -> None:
         _steps.apart("starting")
 
 
-def expect_slow_step(reason: str) -> None:
-    """Mark the current step as expected to be slow, such as unsealing, so that it is logged only at debug level."""
-    if _steps is not None:
-        _steps.apart(reason)
-
-
 def watched(protocol: Any) -> Any:
     """Return the asyncio `protocol`, changed so that the watchdog times its callbacks if the watchdog is enabled."""
     if _steps is not None:

@@ -8,7 +8,6 @@ from typing import ClassVar
 
 from holdfast.framework.routes import MountRequest, Routes
 from holdfast.framework.view import View
-from holdfast.logical.ignored import warn
 from holdfast.logical.response import ApiError, Response, unsupported_operation, unsupported_path
 from holdfast.logical.ttl import TtlLimits
 
@@ -76,10 +75,7 @@ class BackendType:
             return self.unknown(request)
         if request.operation not in route.handlers:
             raise unsupported_operation()
-        answer = await route.handlers[request.operation](self, request)
-        if request.data and not route.any_fields:
-            warn(answer, request.operation, request.data, [item.name for item in route.parameters], request.params)
-        return answer
+        return await route.handlers[request.operation](self, request)
 
     def unknown(self, request: MountRequest) -> Response | None:
         """Handle a request whose path matches no route. By default this raises ApiError 404."""

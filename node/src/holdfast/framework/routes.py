@@ -56,10 +56,12 @@ class MountRoute(PathSpec[Handler]):
     - `exists`: the existence check, which decides whether a write needs "create" or "update". If None, it needs
       "update".
     - `login`: whether this is an auth method's path that needs no token.
+    - `leader_lists`: whether a standby forwards a list to the leader.
     """
 
     exists: Exists | None = None
     login: bool = False
+    leader_lists: bool = False
 
     def caseless_segment(self) -> int | None:
         """Return the position of the segment in this route's path that ignores case, such as a role name, or None."""

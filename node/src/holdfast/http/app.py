@@ -72,7 +72,7 @@ class Application:
         route = request.route
         assert route is not None
         limit = forwarding.limits(self.context, request)[0]
-        if request.auth_requirement is not AuthRequirement.NONE:
+        if request.auth_requirement is not AuthRequirement.NONE or request.client is not None:
             return min(limit, route.limit or limit)
         return min(limit, ANONYMOUS_LIMIT, route.open_limit or route.limit or limit)
 

@@ -139,7 +139,7 @@ class Exchange:
         if max(int(headers.get(b"content-length", 0)), self._taken) > limit:
             self.refuse(too_large())
             return None
-        if self.request.auth_requirement is AuthRequirement.NONE:
+        if self.request.auth_requirement is AuthRequirement.NONE and self.request.client is None:
             if not self._app.context.anonymous_bodies.take(self._taken):
                 self.refuse(ApiError(503, _BUSY), (b"retry-after", b"1"))
                 return None

@@ -45,6 +45,7 @@ _FORWARDED_HEADERS = (
     b"x-vault-wrap-ttl",
     b"x-vault-request",
     b"content-type",
+    b"range",
 )
 _LIMITS = b"x-holdfast-limits"  # The receiving listener's limits: body size, JSON memory, JSON strings.
 _READS = ("GET", "HEAD", "LIST", "SCAN")  # These can be retried if the response was lost.

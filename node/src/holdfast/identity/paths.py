@@ -4,18 +4,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
-from holdfast.eventloop.time_slice import free_in_slices, sorted_in_slices
 from holdfast.framework.backend import BackendType
 from holdfast.framework.pagination import PAGE, listing, page_bounds
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRequest, MountRoute, Routes
 from holdfast.identity import writes
+from holdfast.identity.change import Change
 from holdfast.identity.records import Entity, Group, Principal
 from holdfast.identity.shown import AuthMount, Shown
-from holdfast.identity.store import Change, IdentityStore
+from holdfast.identity.store import IdentityStore
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Response, unsupported_path
 
 _MAX_MEMBER_CHARS = 40 * fields.MAX_LIST_ITEMS  # An ID has 36 characters.
@@ -79,6 +80,12 @@ class IdentityPaths(BackendType):
             await self._view.read_barrier()
         return await super().handle(request)
 
+    async def periodic(self) -> None:
+        """Read the names before a request needs them, unless that takes a query to a database for each."""
+        if self._view.steady:
+            for kind in (Entity, Group):
+                await self._store.names(kind)
+
     def unknown(self, request: MountRequest) -> Response | None:
         """Raise ApiError 404, and name the feature if it is one that only OpenBao has."""
         for prefix, what in _NOT_SUPPORTED.items():
@@ -123,15 +130,18 @@ class IdentityPaths(BackendType):
             found[principal.id] = await self._shown.summary(principal)
             if len(found) == limit:
                 break
-        return _with_details(list(found), found)
+        return _with_details(found)
 
     async def _list_names(self, request: MountRequest) -> Response:
-        return listing(await _page([one.name async for one in self._store.all(_kind(request))], request))
+        return listing((await self._store.names(_kind(request))).page(*page_bounds(request.data)))
 
     async def _list_aliases(self, request: MountRequest) -> Response:
-        owners = self._store.all(_kind(request))
-        found = {one.id: self._shown.alias_summary(one, owner) async for owner in owners for one in owner.aliases}
-        return _with_details(await _page(list(found), request), found)
+        (after, limit), found = page_bounds(request.data), {}
+        async for alias, owner in self._store.aliases(_kind(request), after):
+            found[alias.id] = self._shown.alias_summary(alias, owner)
+            if len(found) == limit:
+                break
+        return _with_details(found)
 
     async def _read_alias(self, request: MountRequest) -> Response | None:
         owner = await self._store.with_alias(_kind(request), request.params["id"])
@@ -173,35 +183,28 @@ class IdentityPaths(BackendType):
         return None if found is None else Response(await self._shown.principal(found))
 
 
-async def _page(keys: list[str], request: MountRequest) -> list[str]:
-    after, limit = page_bounds(request.data)
-    return [key for key in await sorted_in_slices(keys) if key > after][: limit or None]
-
-
-def _with_details(keys: list[str], details: dict[str, Any]) -> Response:
-    if not keys:
+def _with_details(details: dict[str, Any]) -> Response:
+    if not details:
         raise ApiError(404)
-    if len(keys) == len(details):
-        return Response({"keys": keys, "key_info": details})
-    page = {key: details[key] for key in keys}
-    free_in_slices(details)
-    return Response({"keys": keys, "key_info": page})
+    return Response({"keys": list(details), "key_info": details})
 
 
 def _routes(kind: str, own: tuple[Parameter, ...], alias: tuple[Parameter, ...]) -> Iterator[MountRoute]:
     paths = IdentityPaths
     one = {READ: paths._read, UPDATE: paths._write, DELETE: paths._delete}
     one_alias = {READ: paths._read_alias, UPDATE: paths._write_alias, DELETE: paths._delete_alias}
-    yield MountRoute(kind, {UPDATE: paths._write}, f"Create or change one {kind}.", parameters=own)
+    writing = partial(MountRoute, grants=Grants.POSSIBLY)
+    yield writing(kind, {UPDATE: paths._write}, f"Create or change one {kind}.", parameters=own)
     yield MountRoute(f"{kind}/id", {LIST: paths._list_ids}, "List the IDs.", parameters=PAGE)
-    yield MountRoute(f"{kind}/id/:id", one, f"Read, change or delete one {kind}.", parameters=own)
-    yield MountRoute(f"{kind}/name", {LIST: paths._list_names}, "List the names.", parameters=PAGE)
-    yield MountRoute(
+    yield writing(f"{kind}/id/:id", one, f"Read, change or delete one {kind}.", parameters=own)
+    # Only the leader keeps its names in memory up to date.
+    yield MountRoute(f"{kind}/name", {LIST: paths._list_names}, "List the names.", parameters=PAGE, leader_lists=True)
+    yield writing(
         f"{kind}/name/*name", one, f"Read, write or delete one {kind}.", parameters=own, caseless=frozenset({"name"})
     )
-    yield MountRoute(f"{kind}-alias", {UPDATE: paths._write_alias}, "Create or change an alias.", parameters=alias)
+    yield writing(f"{kind}-alias", {UPDATE: paths._write_alias}, "Create or change an alias.", parameters=alias)
     yield MountRoute(f"{kind}-alias/id", {LIST: paths._list_aliases}, "List the aliases.", parameters=PAGE)
-    yield MountRoute(f"{kind}-alias/id/:id", one_alias, "Read, change or delete an alias.", parameters=alias)
+    yield writing(f"{kind}-alias/id/:id", one_alias, "Read, change or delete an alias.", parameters=alias)
     yield MountRoute(f"lookup/{kind}", {UPDATE: paths._lookup}, f"Find one {kind}.", parameters=_LOOKUP)
 
 

@@ -3,10 +3,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from holdfast.identity.records import Entity, Group
 
@@ -15,30 +16,35 @@ from holdfast.identity.records import Entity, Group
 class Profile:
     """An entity at one moment, with all groups that it belongs to directly or through other groups.
 
-    `derived` is a cache for whatever higher layers compute from it. It is discarded together with the profile.
+    `derived` is a cache for whatever higher layers compute from it. An entry ends with its key or with the profile.
     """
 
     entity: Entity
     groups: Sequence[Group]
-    derived: dict[Any, Any] = field(default_factory=dict, repr=False)
+    derived: WeakKeyDictionary[Any, Any] = field(default_factory=WeakKeyDictionary, repr=False)
 
     @cached_property
     def policies(self) -> list[str]:
         """Return the sorted policies of the entity and its groups."""
         return sorted({name for holder in (self.entity, *self.groups) for name in holder.policies})
 
-    @cached_property
-    def values(self) -> dict[str, str]:
-        """Return the value of each identity template, such as "identity.entity.name". Empty values are left out."""
-        return {f"identity.{name}": value for name, value in self._values() if value}
+    @property
+    def references(self) -> int:
+        """Return the number of groups and policies, on which the profile's size depends."""
+        return len(self.groups) + len(self.policies)
 
-    def _values(self) -> Iterator[tuple[str, str]]:
+    def values(self, templates: Collection[str]) -> dict[str, str]:
+        """Return the values of these identity templates, such as "identity.entity.name". Empty ones are left out."""
+        found = self._values(self.groups if any(name.startswith("identity.groups.") for name in templates) else ())
+        return {name: value for place, value in found if value and (name := f"identity.{place}") in templates}
+
+    def _values(self, groups: Sequence[Group]) -> Iterator[tuple[str, str]]:
         entity = self.entity
         yield from _fields("entity", entity.id, entity.name, metadata=entity.metadata)
         for alias in reversed(entity.aliases):  # Data from Vault can have two in one auth method. The first counts.
             maps = {"metadata": alias.metadata, "custom_metadata": alias.custom_metadata}
             yield from _fields(f"entity.aliases.{alias.mount_accessor}", alias.id, alias.name, **maps)
-        for group in self.groups:
+        for group in groups:
             for place in (f"groups.ids.{group.id}", f"groups.names.{group.name}"):
                 yield from _fields(place, group.id, group.name, metadata=group.metadata)
 

@@ -17,7 +17,7 @@ from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
 PREFIX = "identity/"  # All other keys of this module are relative to it.
-REVISION = "revision"  # Written with every change. Its value stays the same if only one entity is affected.
+REVISION = "revision"  # Written with every change. Its value stays the same if only entities' own records change.
 INTERNAL, EXTERNAL = "internal", "external"
 RESERVED_POLICIES = ("root", "response-wrapping")
 

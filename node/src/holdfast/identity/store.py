@@ -5,71 +5,33 @@ from __future__ import annotations
 
 import asyncio
 import secrets
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping
 from contextlib import nullcontext
 from typing import TypeVar
 
 import msgspec
 
-from holdfast.eventloop.time_slice import TimeSlicer, free_in_slices
+from holdfast.eventloop.time_slice import TimeSlicer, free_in_slices, sorted_in_slices
 from holdfast.framework.view import View, repeated
 from holdfast.identity import records
+from holdfast.identity.change import Change
+from holdfast.identity.names import Names
 from holdfast.identity.profile import Profile
 from holdfast.identity.records import REVISION, Alias, Entity, Group, Principal, Salted
 from holdfast.logical.response import ApiError, denied
-from holdfast.storage.batches import MAX_KEYS
 from holdfast.storage.types import ABSENT, Version
 
 P = TypeVar("P", bound=Principal)
 T = TypeVar("T")
 _CACHE_SIZE = 10_000
+_CACHE_REFERENCES = 1_000_000  # The groups and policies of all cached profiles together. Each takes 8 bytes.
 _ATTEMPTS = 20
-_Writes = dict[str, bytes | None]  # None deletes the key.
+_LIST_PAGE = 500
 _Stamp = tuple[bytes, Version]  # The value of the revision key, and the version of one entity's record.
 
 
-class Change:
-    """The writes of one change of entities and groups."""
-
-    def __init__(self, salted: Salted) -> None:
-        self._salted = salted
-        self._records: _Writes = {}
-        self._memberships: dict[bool, list[tuple[str, str, str]]] = {False: [], True: []}  # Those that end and begin.
-
-    def replace(self, old: Principal | None, new: Principal | None) -> None:
-        """Store, change or delete an entity or group, together with its indexes."""
-        before, after = (records.entries(self._salted, one) if one else {} for one in (old, new))
-        own = new and records.record_key(new.kind(), new.id)  # Its version must change even if its value does not.
-        self._records.update({key: value for key, value in after.items() if key == own or before.get(key) != value})
-        for key in before.keys() - after.keys():
-            self._records.setdefault(key, None)  # An alias may have moved to another owner in this change.
-
-    def set_member(self, group_id: str, kind: str, member_id: str, *, member: bool) -> None:
-        """Add an entity or group to a group, or remove it."""
-        self._memberships[member].append((group_id, kind, member_id))
-
-    def size(self) -> int:
-        """Return the number of keys to write."""
-        return len(self._records) + 2 * sum(map(len, self._memberships.values()))
-
-    def transactions(self) -> Iterator[_Writes]:
-        """Yield the writes as one transaction, or as several if there are so many that they would stall every server.
-
-        Memberships end first and begin last. If a change is interrupted, nobody has more than before or after it, and
-        the same request completes it.
-        """
-        if self.size() > MAX_KEYS:
-            yield from self._batches(member=False)
-            yield self._records
-            yield from self._batches(member=True)
-        elif self.size():
-            yield next(self._batches(member=False), {}) | self._records | next(self._batches(member=True), {})
-
-    def _batches(self, *, member: bool) -> Iterator[_Writes]:
-        memberships, step = self._memberships[member], MAX_KEYS // 2
-        for start in range(0, len(memberships), step):
-            keys = (key for one in memberships[start : start + step] for key in records.membership_keys(*one))
-            yield dict.fromkeys(keys, b"1" if member else None)
+async def _no_pause() -> None:
+    pass
 
 
 class IdentityStore:
@@ -80,11 +42,21 @@ class IdentityStore:
         self._salted = salted
         self._lock = asyncio.Lock()
         self._profiles: dict[str, tuple[Version, _Stamp, Profile]] = {}
+        self._references = 0
+        self._groups: dict[str, tuple[Version, Group]] = {}  # Decoded records, which all profiles share.
+        self._names: dict[str, Names] = {}  # By kind. They are valid while the revision key has `_names_version`.
+        self._names_version = ABSENT
+        self._reading_names = asyncio.Lock()
 
     def forget(self) -> None:
-        """Clear the cache. Call this when the stored state has been replaced."""
+        """Clear the caches. Call this when the stored state has been replaced."""
+        self._forget_profiles()
+        self._names = {}
+
+    def _forget_profiles(self) -> None:
         free_in_slices(self._profiles)
-        self._profiles = {}
+        free_in_slices(self._groups)
+        self._profiles, self._groups, self._references = {}, {}, 0
 
     async def get(self, kind: type[P], principal_id: str) -> P | None:
         """Return the entity or group with this ID, or None."""
@@ -123,28 +95,87 @@ class IdentityStore:
                     if found := await self.get(kind, key.removeprefix(prefix)):
                         yield found
 
+    async def aliases(self, kind: type[P], after: str = "") -> AsyncIterator[tuple[Alias, P]]:
+        """Yield the aliases of all entities or all groups with their owners, like `all`."""
+        prefix = records.alias_key(kind.kind(), "")
+        with TimeSlicer() as rest:
+            async for page in self.view.scan(prefix, prefix + after if after else ""):
+                for key in page:
+                    await rest()
+                    owner = await self._indexed(kind, key)
+                    for alias in owner.aliases if owner else ():
+                        if owner and prefix + alias.id == key:
+                            yield alias, owner
+
+    async def names(self, kind: type[Principal]) -> Names:
+        """Return the names of all entities or all groups.
+
+        Every record is read for the first call, and again after a change that another server has made.
+        """
+        async with self._reading_names:
+            async with self._lock:
+                if (version := await self.view.version(REVISION)) != self._names_version:
+                    self._names, self._names_version = {}, version
+                names = self._names.setdefault(kind.kind(), Names())
+            if not names.complete:
+                names.fill(await sorted_in_slices([one.name async for one in self.all(kind)]))
+            return names
+
     async def members(self, group_id: str, kind: type[Principal]) -> list[str]:
         """Return the IDs of a group's entities, or of its member groups."""
         return await self.view.list(records.members_key(group_id, kind.kind()))
 
-    async def direct_groups(self, member_id: str) -> list[Group]:
-        """Return the groups that have an entity or group as a direct member."""
-        found = []
+    async def entities_in(self, group_ids: Collection[str]) -> set[str]:
+        """Return the IDs of the entities that belong to these groups, directly or through member groups."""
+        found, waiting, seen = set[str](), list(group_ids), set(group_ids)
         with TimeSlicer() as rest:
-            for group_id in await self.view.list(records.groups_key(member_id)):
+            for group_id in waiting:
                 await rest()
-                if group := await self.get(Group, group_id):
-                    found.append(group)
+                found.update(await self.members(group_id, Entity))
+                new = set(await self.members(group_id, Group)) - seen
+                seen |= new
+                waiting += new
         return found
 
-    async def all_groups(self, member_id: str) -> list[Group]:
-        """Return the groups of an entity or group, followed by their ancestors."""
+    async def direct_groups(self, member_id: str) -> list[Group]:
+        """Return the groups that have an entity or group as a direct member. Do not change them."""
+        with TimeSlicer() as rest:
+            return await self._parents(member_id, rest)
+
+    async def _parents(self, member_id: str, rest: Callable[[], Awaitable[None]]) -> list[Group]:
+        found, after = [], ""
+        while True:  # A longer list would pause by itself.
+            page = await self.view.list(records.groups_key(member_id), after, _LIST_PAGE)
+            for group_id in page:
+                await rest()
+                if group := await self._shared_group(group_id):
+                    found.append(group)
+            if len(page) < _LIST_PAGE:
+                return found
+            after = page[-1]
+
+    async def _shared_group(self, group_id: str) -> Group | None:
+        key, known = records.record_key(Group.kind(), group_id), self._groups.get(group_id)
+        if known is not None and known[0] == await self.view.version(key):
+            return known[1]
+        if (item := await self.view.get(key)) is None:
+            return None
+        group = msgspec.json.decode(item.value, type=Group)
+        self._groups[group_id] = item.version, group
+        return group
+
+    async def all_groups(self, member_id: str, *, pausing: bool = True) -> list[Group]:
+        """Return the groups of an entity or group, followed by their ancestors. Do not change them.
+
+        Without `pausing`, nothing else runs in between if the storage is steady.
+        """
         found: dict[str, Group] = {}
         waiting = [member_id]
-        with TimeSlicer() as rest:
+        with TimeSlicer() as slicer:
+            rest = slicer if pausing else _no_pause
             for known in waiting:
                 await rest()
-                new = {group.id: group for group in await self.direct_groups(known) if group.id not in found}
+                new = {group.id: group for group in await self._parents(known, rest) if group.id not in found}
                 found |= new
                 waiting += new
         return list(found.values())
@@ -158,15 +189,17 @@ class IdentityStore:
         known = self._profiles.get(entity_id)
         if known is not None and known[0] == await self.view.version(REVISION):
             return known[2]
+        # A stream of changes must not starve a request. The lock cannot stop those that a standby receives, so a second
+        # attempt also reads without a pause. Storage that always pauses has no standby that reads.
         for attempt in range(_ATTEMPTS):
-            async with self._lock if attempt else nullcontext():  # A stream of changes must not starve a request.
+            async with self._lock if attempt else nullcontext():
                 revision, stamp = await self._stamp(entity_id)
                 if known is not None and known[1] == stamp:
                     return self._keep(revision, stamp, known[2])
                 entity = await self.get(Entity, entity_id)
                 if entity is None:
                     return None
-                profile = Profile(entity, await self.all_groups(entity_id))
+                profile = Profile(entity, await self.all_groups(entity_id, pausing=not attempt))
                 if (await self._stamp(entity_id))[1] == stamp:  # Otherwise it may mix two states.
                     return self._keep(revision, stamp, profile)
         raise ApiError(503, "entities and groups kept changing while they were being read; try again")
@@ -177,8 +210,11 @@ class IdentityStore:
         return version, (value, await self.view.version(records.record_key(Entity.kind(), entity_id)))
 
     def _keep(self, revision: Version, stamp: _Stamp, profile: Profile) -> Profile:
-        if len(self._profiles) >= _CACHE_SIZE and profile.entity.id not in self._profiles:
-            self.forget()
+        known = self._profiles.get(profile.entity.id)
+        self._references += profile.references - (known[2].references if known else 0)
+        if known is None and (len(self._profiles) >= _CACHE_SIZE or self._references > _CACHE_REFERENCES):
+            self._forget_profiles()
+            self._references = profile.references
         self._profiles[profile.entity.id] = revision, stamp, profile
         return profile
 
@@ -187,26 +223,35 @@ class IdentityStore:
         profile = await self.profile(entity_id) if entity_id else None
         return profile.policies if profile else []
 
-    async def change(self, plan: Callable[[Change], Awaitable[T]], *, one_entity: bool = False) -> T:
+    async def change(self, plan: Callable[[Change], Awaitable[T]]) -> T:
         """Run `plan`, store its writes, and return its result.
 
-        Nothing else changes in between, so `plan` can rely on all that it reads. `one_entity` promises that it affects
-        only an entity whose record it writes. The cached profiles of all others then stay valid.
+        Nothing else changes in between, so `plan` can rely on all that it reads.
         """
 
         async def attempt() -> T:
-            (value, version), change = await self.view.get(REVISION) or (b"", ABSENT), Change(self._salted)
-            result = await plan(change)
-            for number, writes in enumerate(change.transactions()):
-                version = await self.view.version(REVISION) if number else version
-                if not (one_entity and value and change.size() <= MAX_KEYS):
+            (value, first), change = await self.view.get(REVISION) or (b"", ABSENT), Change(self._salted)
+            result, version = await plan(change), first
+            affects_others = change.affects_others()
+            for writes in change.transactions():
+                if affects_others or not value:  # Otherwise the other cached profiles stay valid.
                     value = secrets.token_hex(8).encode()
                 puts = {key: written for key, written in writes.items() if written is not None}
                 await self.view.transaction({REVISION: version}, {**puts, REVISION: value}, writes.keys() - puts.keys())
+                version = await self.view.version(REVISION)
+            if first == self._names_version:
+                self._rename(change)
+                self._names_version = version
             return result
 
         async with self._lock:
             return await repeated("the identity store", attempt)
+
+    def _rename(self, change: Change) -> None:
+        for old, new in change.replaced:
+            for one, exists in ((old, False), (new, True)):
+                if one is not None and one.kind() in self._names:
+                    self._names[one.kind()].set(one.name, exists)
 
     async def remove_members(self, change: Change, group_id: str, kind: type[Principal]) -> None:
         """Take all entities, or all member groups, out of a group."""
@@ -267,7 +312,7 @@ class IdentityStore:
 
         trial = Change(self._salted)  # Most logins change nothing, and need not wait for each other.
         entity_id = await plan(trial)
-        return await self.change(plan, one_entity=True) if trial.size() else entity_id
+        return await self.change(plan) if trial else entity_id
 
 
 def _with_login(entity: Entity, accessor: str, name: str, metadata: Mapping[str, str] | None) -> Entity:

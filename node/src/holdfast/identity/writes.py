@@ -10,8 +10,9 @@ from msgspec.structs import replace
 
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.identity import records
+from holdfast.identity.change import Change
 from holdfast.identity.records import EXTERNAL, INTERNAL, Alias, Entity, Group, Principal
-from holdfast.identity.store import Change, IdentityStore
+from holdfast.identity.store import IdentityStore
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
@@ -37,12 +38,12 @@ async def _changed(store: IdentityStore, current: P, name: str, data: Data) -> P
     holder = await store.named(type(current), name or current.name)
     if holder is not None and holder.id != current.id:
         raise ApiError(400, f"{current.kind()} name is already in use")
-    policies = (fields.strings(data, "policies") or ()) if "policies" in data else current.policies
+    policies = fields.strings(data, "policies")
     return replace(
         current,
         name=name or current.name,
         metadata=_metadata(data, "metadata", current.metadata),
-        policies=records.policy_names(policies),
+        policies=records.policy_names(current.policies if policies is None else policies),
         last_update_time=records.now(),
     )
 
@@ -63,29 +64,49 @@ async def group(store: IdentityStore, change: Change, old: Group | None, name: s
         raise ApiError(400, f'invalid group type "{new.type}"; it must be internal or external')
     if old is not None and old.type != new.type:
         raise ApiError(400, "group type cannot be changed")
-    for kind in (Entity, Group):
-        wanted = fields.strings(data, f"member_{kind.kind()}_ids")
-        if wanted and new.type == EXTERNAL:
-            what = "entities" if kind is Entity else "groups"
-            raise ApiError(400, f"member {what} can't be set manually for external groups")
-        if wanted is not None and new.type == INTERNAL:
-            await _set_members(store, change, new, kind, set(filter(None, wanted)))
+    entities, groups = fields.strings(data, "member_entity_ids"), fields.strings(data, "member_group_ids")
+    if new.type == INTERNAL:
+        await _set_members(store, change, new, entities, groups)
+    elif entities or groups or (entities is not None and await store.members(new.id, Entity)):
+        raise ApiError(
+            400,
+            f"member {'groups' if groups and not entities else 'entities'} can't be set manually for external groups",
+        )
     change.replace(old, new)
     return new
 
 
 async def _set_members(
-    store: IdentityStore, change: Change, to: Group, kind: type[Principal], wanted: set[str]
+    store: IdentityStore, change: Change, to: Group, entities: list[str] | None, groups: list[str] | None
 ) -> None:
-    lineage = {to.id, *(ancestor.id for ancestor in await store.all_groups(to.id))}
+    """Replace the member entities and the member groups of a group. None leaves a list as it is."""
+    joining, leaving = await _difference(store, to, Entity, entities)
+    new_groups, old_groups = await _difference(store, to, Group, groups)
+    lineage = {to.id, *(ancestor.id for ancestor in await store.all_groups(to.id))} if new_groups else set()
+    if cyclic := new_groups & lineage:
+        raise ApiError(400, f'cyclic relationship detected for member group ID "{min(cyclic)}"')
+    staying = joining & await store.entities_in(old_groups) if joining else set()
+    staying |= leaving & await store.entities_in(new_groups) if leaving else set()
     with TimeSlicer() as rest:
-        for member_id in wanted.symmetric_difference(await store.members(to.id, kind)):
+        for kind, added, removed in ((Entity, joining, leaving), (Group, new_groups, old_groups)):
+            for member_id in added | removed:
+                await rest()
+                change.set_member(to.id, kind.kind(), member_id, member=member_id in added, stays=member_id in staying)
+
+
+async def _difference(
+    store: IdentityStore, of: Group, kind: type[Principal], ids: list[str] | None
+) -> tuple[set[str], set[str]]:
+    """Return the members that a group gains and loses with these IDs. Raises ApiError 400 for an unknown ID."""
+    if ids is None:
+        return set(), set()
+    wanted, present = set(filter(None, ids)), set(await store.members(of.id, kind))
+    with TimeSlicer() as rest:
+        for member_id in wanted - present:
             await rest()
-            if member_id in wanted and await store.get(kind, member_id) is None:
+            if await store.get(kind, member_id) is None:
                 raise ApiError(400, f'invalid {"entity" if kind is Entity else "member group"} ID "{member_id}"')
-            if member_id in wanted and member_id in lineage:
-                raise ApiError(400, f'cyclic relationship detected for member group ID "{member_id}"')
-            change.set_member(to.id, kind.kind(), member_id, member=member_id in wanted)
+    return wanted - present, present - wanted
 
 
 async def alias(

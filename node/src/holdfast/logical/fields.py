@@ -185,11 +185,11 @@ def parts(text: str, name: str) -> list[str]:
 def strings(data: Mapping[str, Any], name: str) -> list[str] | None:
     """Return a list or comma-separated field as a list of strings, or None if it is absent.
 
-    Raises ApiError 400 for other types.
+    Null is the empty list, as in OpenBao. Raises ApiError 400 for other types.
     """
     value = data.get(name)
     if value is None:
-        return None
+        return [] if name in data else None
     if isinstance(value, str):
         return parts(value, name)
     if isinstance(value, list):

@@ -6,7 +6,8 @@ help.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, field
+from enum import Enum
 from typing import Generic, TypeVar
 
 from holdfast.logical.response import Operation
@@ -17,6 +18,7 @@ H = TypeVar("H")
 MAX_STRING_CHARS = 32_768  # For a string, such as a name, path or token. No storage key is longer.
 MAX_COLLECTION_CHARS = 262_144  # For a list or map, including all of its contents.
 MAX_PEM_CHARS = 1_048_576  # For keys and certificates. One string may hold hundreds of them.
+MAX_JWT_CHARS = 262_144  # For a signed token, which may list thousands of groups.
 STORAGE_LIMIT = -1  # A sentinel that stands for the storage's maximum value size.
 
 
@@ -43,6 +45,15 @@ class Parameter:
     commas: bool = True
 
 
+class Grants(Enum):
+    """The extent to which a write to a path lets its sender get further policies (core/policy/gains.py)."""
+
+    NEVER = "never"
+    POSSIBLY = "possibly"  # It depends on the sender's other permissions, or on stored data.
+    WITH_SUDO = "with sudo"
+    ALWAYS = "always"
+
+
 @dataclass(frozen=True, slots=True)
 class PathSpec(Generic[H]):
     """An API path with a handler for each operation.
@@ -52,7 +63,8 @@ class PathSpec(Generic[H]):
     - `sudo`: the operations that require the sudo capability.
     - `caseless`: the path parameters that are case-insensitive.
     - `stores`: whether the body may be as large as a storage value.
-    - `any_fields`: whether the body may have arbitrary fields, so that none is reported as unrecognised.
+    - `any_fields`: whether the body may have arbitrary fields. Otherwise the handlers get only the `parameters`.
+    - `grants`: whether a write lets its sender get further policies.
     """
 
     path: str
@@ -64,6 +76,11 @@ class PathSpec(Generic[H]):
     caseless: frozenset[str] = frozenset()
     stores: bool = False
     any_fields: bool = False
+    grants: Grants = Grants.NEVER
+    parameter_names: frozenset[str] = field(init=False, repr=False)
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "parameter_names", frozenset(item.name for item in self.parameters))
 
     def help(self, below: str = "") -> str:
         """Return the help text for `?help=1`. `below` is the path of the mount."""

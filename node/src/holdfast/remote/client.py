@@ -353,9 +353,18 @@ class RemoteClient:
         raise RemoteError(f"the remote server responded with more than {_MAX_REDIRECTS} redirects")
 
     def send(
-        self, method: str, url: str, body: bytes | None, headers: Mapping[str, str], sockets: Sockets
+        self,
+        method: str,
+        url: str,
+        body: bytes | None,
+        headers: Mapping[str, str],
+        sockets: Sockets,
+        limit: int = _MAX_RESPONSE_BYTES,
     ) -> tuple[int, Any, bytes]:
-        """Send one request, and return the response's status, headers and body. This blocks. Raises RemoteError."""
+        """Send one request, and return the response's status, its headers and up to `limit` bytes of its body.
+
+        This blocks. Raises RemoteError.
+        """
         import urllib3  # see `prepare`
 
         options: dict[str, Any] = {
@@ -370,7 +379,7 @@ class RemoteClient:
             with urllib3.PoolManager(**options) as pool:
                 pool.pool_classes_by_scheme = sockets.pools()
                 response = pool.request(method, url, body=body, headers=headers, redirect=False, preload_content=False)
-                text = response.read(_MAX_RESPONSE_BYTES)
+                text = response.read(limit)
                 response.release_conn()
                 return response.status, response.headers, text
         except urllib3.exceptions.HTTPError as error:

@@ -13,7 +13,9 @@ from urllib.parse import urlsplit
 from holdfast.remote.client import RemoteClient, RemoteError, Sockets, TlsMaterial, TlsMaterialError
 
 DEADLINE_S = 15.0
-_THREADS = 8
+_MAX_CALLS = 256  # At the same time. All pods of a cluster may log in at once, while its API is slow.
+_QUEUE_WAIT_S = 30.0
+_MAX_RESPONSE_BYTES = 1_048_576
 
 
 def is_url(text: object) -> bool:
@@ -26,8 +28,17 @@ def is_url(text: object) -> bool:
         return False
 
 
+def as_object(body: bytes) -> dict[str, Any]:
+    """Return the JSON object in a response's body, or {} if it is none."""
+    try:
+        found = json.loads(body)
+    except (ValueError, RecursionError):
+        return {}
+    return found if isinstance(found, dict) else {}
+
+
 class Service:
-    """A client with its own threads, so that a silent service delays only the logins that need it.
+    """A client with a thread for each call, so that a silent service delays only the logins that need it.
 
     `ca` replaces the system's CAs, and `ca_setting` names it in errors. Redirects are not followed, so requests go
     only where the settings say.
@@ -35,43 +46,49 @@ class Service:
 
     def __init__(self, ca: str, ca_setting: str) -> None:
         self._tls, self._ca_setting = TlsMaterial(ca=ca), ca_setting
-        self._threads = ThreadPoolExecutor(_THREADS, "service")
+        self._calls = asyncio.Semaphore(_MAX_CALLS)
 
-    async def call(
-        self, url: str, body: bytes | None = None, headers: Mapping[str, str] | None = None
-    ) -> tuple[int, dict[str, Any]]:
-        """GET `url`, or POST `body` to it. Return the status and the JSON object, or {} if the body is none.
-
-        Raises RemoteError if there is no response in time.
-        """
-        sockets, sent = Sockets(), {"Accept": "application/json", **(headers or {})}
+    async def fetch(self, url: str, body: bytes | None, headers: Mapping[str, str]) -> tuple[int, bytes]:
+        """GET `url`, or POST `body` to it. Return the status and the body. Raises RemoteError if there is none in time."""
+        try:
+            async with asyncio.timeout(_QUEUE_WAIT_S):
+                await self._calls.acquire()
+        except TimeoutError:
+            raise RemoteError(f"this server is already waiting for {_MAX_CALLS} responses from it; try again") from None
+        sockets, thread = Sockets(), ThreadPoolExecutor(1, "service")
         try:
             async with asyncio.timeout(DEADLINE_S):
                 return await asyncio.get_running_loop().run_in_executor(
-                    self._threads, self._call, url, body, sent, sockets
+                    thread, self._fetch, url, body, headers, sockets
                 )
         except TimeoutError:
             raise RemoteError(f"no response within {DEADLINE_S:g} s") from None
         finally:
+            self._calls.release()
             sockets.cut()
+            thread.shutdown(wait=False)
 
-    async def document(self, url: str, headers: Mapping[str, str] | None = None) -> dict[str, Any]:
+    async def call(
+        self, url: str, body: bytes | None = None, headers: Mapping[str, str] | None = None
+    ) -> tuple[int, dict[str, Any]]:
+        """Send a request like `fetch`. Return the status and the JSON object, or {} if the body is none."""
+        status, text = await self.fetch(url, body, {"Accept": "application/json", **(headers or {})})
+        return status, as_object(text)
+
+    async def document(self, url: str) -> dict[str, Any]:
         """Return the JSON object at `url`. Raises RemoteError for any other response."""
-        status, found = await self.call(url, headers=headers)
+        status, found = await self.call(url)
         if status != 200 or not found:
             raise RemoteError(f"it responded with status {status}" + ("" if status != 200 else ", but not with JSON"))
         return found
 
-    def _call(
-        self, url: str, body: bytes | None, headers: Mapping[str, str], sockets: Sockets
-    ) -> tuple[int, dict[str, Any]]:
+    def _fetch(self, url: str, body: bytes | None, headers: Mapping[str, str], sockets: Sockets) -> tuple[int, bytes]:
         try:
             client = RemoteClient(url, self._tls, self._tls.context())
         except TlsMaterialError:
             raise RemoteError(f"{self._ca_setting} is not a usable PEM certificate") from None
-        status, _, text = client.send("GET" if body is None else "POST", url, body, headers, sockets)
-        try:
-            found = json.loads(text)
-        except (ValueError, RecursionError):
-            found = None
-        return status, found if isinstance(found, dict) else {}
+        method = "GET" if body is None else "POST"
+        status, _, text = client.send(method, url, body, headers, sockets, _MAX_RESPONSE_BYTES + 1)
+        if len(text) > _MAX_RESPONSE_BYTES:
+            raise RemoteError(f"its response has more than {_MAX_RESPONSE_BYTES} bytes")
+        return status, text

@@ -27,6 +27,25 @@ export class ApiError extends Error {
   }
 }
 
+/** A request that a standby has redirected. The browser may not follow, because the active server is another origin. */
+export class Redirected extends ApiError {
+  /**
+   * @param {string} message
+   * @param {string | null} active The origin of the active server, if it is known.
+   */
+  constructor(message, active) {
+    super(307, message);
+    this.active = active;
+  }
+}
+
+/** Return the origin of the active server, or null if it is unknown or this one. */
+async function activeServer() {
+  const address = (await request("GET", "sys/leader", { token: "", timeout: 10 })).leader_address;
+  const origin = /^https?:\/\//.test(address) && URL.canParse(address) ? new URL(address).origin : null;
+  return origin === location.origin ? null : origin;
+}
+
 /**
  * Return the URL of an API path. Refuse segments that the browser would resolve, because the result would name another path.
  * @param {string} path
@@ -73,10 +92,15 @@ export async function request(method, path, { body, token = session.current()?.t
   let response, text;
   try {
     const signal = AbortSignal.timeout(timeout * 1000);
-    response = await fetch(target, { method, headers, body: JSON.stringify(body), redirect: "error", signal });
+    response = await fetch(target, { method, headers, body: JSON.stringify(body), redirect: "manual", signal });
     text = await response.text();
   } catch {
     throw new ApiError(0, "The server did not respond. Check your connection, and try again.");
+  }
+  if (response.type === "opaqueredirect") {
+    const active = path === "sys/leader" ? null : await activeServer();
+    const advice = active ? `Open the active server at ${active}/ui/.` : "Check the proxy in front of the server, or try again.";
+    throw new Redirected(`This server does not serve the request itself. ${advice}`, active);
   }
   clockDifference = Date.parse(response.headers.get("Date") ?? "") - Date.now() || 0;
   let parsed = null;
@@ -101,12 +125,22 @@ export async function read(path, options) {
 }
 
 /**
- * Return the names below a path, and the details that the server lists with them.
+ * Return all names below a path, and the details that the server lists with them.
+ *
+ * A policy can limit the size of a page, and the response does not say so. This asks until it gets no new name.
  * @param {string} path
- * @returns {Promise<{keys: string[], key_info?: Record<string, any>}>}
+ * @returns {Promise<{keys: string[], key_info: Record<string, any>}>}
  */
 export async function list(path) {
-  return (await orNull(read(path, { query: { list: "true" } }), 404)) ?? { keys: [] };
+  const keys = new Set();
+  const key_info = {};
+  for (let after = "", known = -1; keys.size > known; ) {
+    known = keys.size;
+    const page = await orNull(read(path, { query: { list: "true", limit: "max", ...(after && { after }) } }), 404);
+    for (const key of page?.keys ?? []) keys.add((after = key));
+    Object.assign(key_info, page?.key_info);
+  }
+  return { keys: [...keys], key_info };
 }
 
 /**

@@ -19,6 +19,7 @@ import { duration, size } from "./format.js";
  * @property {{failure_tolerance: number, leader: string, servers: Record<string, Member>} | null} autopilot
  * @property {{format: number, next_format: number} | null} upgrade
  * @property {number | null} snapshotAge In seconds. It is Infinity if no snapshot is recorded.
+ * @property {number | null} snapshotInterval In seconds, if snapshots are scheduled.
  * @property {{free: number, used: number} | null} disk In bytes.
  *
  * @typedef {{tone: "problem" | "warning", text: string, playbook: string}} Finding
@@ -26,6 +27,7 @@ import { duration, size } from "./format.js";
 
 // The limits of the alerts in monitoring/.
 const MAX_SNAPSHOT_AGE_S = 26 * 3600;
+const OVERDUE_INTERVALS = 2;
 const SPARE_BYTES = 256 * 1024 * 1024;
 
 /**
@@ -41,7 +43,7 @@ export function condition(member) {
  * Return the problems and then the warnings, each with the playbook to run.
  * @param {State} state
  */
-export function findings({ hasLeader, autopilot, upgrade, snapshotAge, disk }) {
+export function findings({ hasLeader, autopilot, upgrade, snapshotAge, snapshotInterval, disk }) {
   /** @type {Finding[]} */
   const found = [];
   const add = (/** @type {Finding["tone"]} */ tone, /** @type {string} */ text, /** @type {string} */ playbook) =>
@@ -61,7 +63,7 @@ export function findings({ hasLeader, autopilot, upgrade, snapshotAge, disk }) {
     add("warning", "The upgrade is not finished, so new features are refused. Once you will not need a rollback, finish it:",
       "upgrade -e holdfast_finish_upgrade=true");
   }
-  if (snapshotAge !== null && snapshotAge > MAX_SNAPSHOT_AGE_S) {
+  if (snapshotAge !== null && snapshotAge > (snapshotInterval ? OVERDUE_INTERVALS * snapshotInterval : MAX_SNAPSHOT_AGE_S)) {
     const age = snapshotAge === Infinity ? "The cluster has no record of a snapshot." : `The last snapshot is ${duration(snapshotAge)} old.`;
     add("warning", `${age} Save one:`, "snapshot");
   }

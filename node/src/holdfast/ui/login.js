@@ -72,7 +72,8 @@ export async function finishAtCallback() {
   sessionStorage.removeItem(PENDING);
   history.replaceState(null, "", `/ui/${pending?.page ?? ""}`);
   if (!pending || pending.state !== query.get("state")) throw new Error("This sign-in did not begin in this tab. Sign in again.");
-  if (query.has("error")) throw new Error(`The provider has refused the sign-in: ${query.get("error_description") ?? query.get("error")}`);
+  const reason = [query.get("error"), query.get("error_description")].filter(Boolean).join(": ");
+  if (query.has("error")) throw new Error(`The provider has refused the sign-in: ${reason}`);
   const parameters = { state: pending.state, code: query.get("code") ?? "", client_nonce: pending.nonce };
   const response = await api.request("GET", `auth/${pending.mount}/oidc/callback`, { query: parameters, token: "" });
   await begin(response.auth.client_token, true);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The token of this browser tab. It is in sessionStorage, so it is gone when the tab closes.
+// The token of this browser tab. It is in sessionStorage, so other tabs do not have it.
 
 /** @typedef {{token: string, name: string, fromLogin: boolean}} Session */
 

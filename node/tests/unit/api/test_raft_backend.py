@@ -90,7 +90,7 @@ async def test_autopilot_configuration(leader: Any) -> None:
     }
     assert (await leader.call("GET", path))[1]["data"] == defaults
     changes = {"max_trailing_logs": 500, "last_contact_threshold": "15s", "disable_upgrade_migration": True}
-    assert (await leader.call("POST", path, changes))[0] == 204
+    assert "[disable_upgrade_migration]" in (await leader.done("POST", path, changes))["warnings"][0]
     expected = {**defaults, "max_trailing_logs": 500, "last_contact_threshold": "15s"}
     assert (await leader.call("GET", path))[1]["data"] == expected
     assert leader.cluster.autopilot.last_contact_threshold == 15.0

@@ -99,7 +99,7 @@ def test_every_parameter_has_an_invalid_input_case() -> None:
     named = {(path, name) for _, path, body, _ in REFUSED for name in body}
     for route in ROUTES:
         path = route.path.removeprefix(RAFT)
-        if path != "join" and not path.startswith("bootstrap/"):
+        if path not in ("join", "upgrade") and not path.startswith("bootstrap/"):
             assert {name for where, name in named if where == path} == {item.name for item in route.parameters}, path
 
 

@@ -309,3 +309,13 @@ async def test_disabling_a_method_does_not_succeed_while_its_tokens_work(
     await node.done("DELETE", "sys/auth/approle")
     assert len(await node.stored("sys/token/id/")) == 1
     assert {(await node.call("GET", "auth/token/lookup-self", None, token))[0] for token in tokens} == {403}
+
+
+@pytest.mark.parametrize(
+    ("part", "name"),
+    [("policies", "token_policies"), ("policies", "policies"), ("token-bound-cidrs", "token_bound_cidrs")],
+)
+async def test_null_empties_a_list_at_its_own_path(node: Any, part: str, name: str) -> None:
+    await node.done("POST", ROLE, {name: "10.0.0.0/8"})
+    await node.done("POST", f"{ROLE}/{part}", {name: None})
+    assert not (await node.done("GET", ROLE))["data"].get(name)

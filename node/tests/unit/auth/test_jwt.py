@@ -387,3 +387,67 @@ async def test_the_audit_log_has_no_secret_of_a_login(node: Any, provider: FakeP
     text = log.read_text()
     assert not [secret for secret in (*query.values(), token, signed, "planted") if secret in text]
     assert (await node.done("PUT", "sys/audit-hash/main", {"input": query["code"]}))["hash"] in text
+
+
+async def test_bound_issuer_applies_to_jwt_roles_and_not_to_id_tokens(node: Any, provider: FakeProvider) -> None:
+    await node.done("POST", CONFIG, settings(provider) | {"bound_issuer": "localhost"})
+    for issuer, id_token, jwt in ((provider.url, "", "issuer"), ("localhost", "issuer", "")):
+        expect(await finish(node, provider.sign_in(await begin(node), iss=issuer)), id_token)
+        expect(await log_in(node, provider.token(iss=issuer)), jwt)
+
+
+async def test_writing_the_same_settings_ends_a_withdrawn_key(node: Any, provider: FakeProvider) -> None:
+    old = provider.token()
+    expect(await log_in(node, old), "")
+    provider.key = Key()
+    await node.done("POST", CONFIG, settings(provider))
+    expect(await log_in(node, old), "no known key")
+    expect(await log_in(node, provider.token()), "")
+
+
+async def test_signed_userinfo_counts_if_it_is_from_the_provider_for_this_client(
+    node: Any, provider: FakeProvider
+) -> None:
+    await node.done("POST", PEOPLE, {"bound_claims": {"groups": "staff"}})
+    for signed, refusal in (
+        (provider.token(groups=["staff"]), ""),
+        (provider.key.sign({"sub": "ann", "groups": ["staff"]}), ""),
+        (
+            Key().sign(provider.claims(groups=["staff"])),
+            "userinfo endpoint failed: its response is neither JSON nor signed",
+        ),
+        (provider.token(groups=["staff"], aud="other"), "for another client"),
+        (provider.token(groups=["staff"], iss="other"), "from another issuer"),
+        (provider.token(groups=["staff"], sub="bob"), "about another subject"),
+    ):
+        provider.user_info = signed
+        expect(await finish(node, provider.sign_in(await begin(node))), refusal)
+
+
+async def test_a_refusal_gives_the_reason_of_the_provider_but_no_secret(node: Any, provider: FakeProvider) -> None:
+    state = provider.sign_in(await begin(node))["state"]
+    refused = await finish(node, {"state": state, "error": "invalid_scope", "error_description": "no\nscope groups"})
+    expect(refused, "invalid_scope: no scope groups")
+    await node.done("POST", CONFIG, settings(provider) | {"oidc_client_secret": "planted-old-secret"})
+    refused = await finish(node, provider.sign_in(await begin(node)))
+    expect(refused, "has expired")
+    assert "planted" not in str(refused)
+
+
+async def test_a_long_token_and_a_long_key_set_work(node: Any, provider: FakeProvider) -> None:
+    provider.unusable_keys = [Key().jwk | {"x5c": "x" * 2500} for _ in range(150)]
+    await node.done("POST", CI, {"groups_claim": "groups"})
+    groups = [f"CN=team-{number},OU=Security Groups,OU=Corporate,DC=example,DC=com" for number in range(2000)]
+    expect(await log_in(node, provider.token(groups=groups)), "")
+    provider.unusable_keys *= 3
+    expect(await node.call("POST", CONFIG, settings(provider)), "its response has more than")
+
+
+async def test_every_key_in_one_text_counts(node: Any, provider: FakeProvider) -> None:
+    second = Key()
+    text = f"# old\r\n{provider.key.pem}\n# new\n{second.pem}".replace("\n", "\r\n")
+    assert await node.done("POST", CONFIG, {"jwt_validation_pubkeys": [text]}) == ""
+    for key, refusal in ((provider.key, ""), (second, ""), (Key(), "no known key")):
+        expect(await log_in(node, key.sign(provider.claims())), refusal)
+    damaged = text + second.pem.replace("MF", "AA", 1)
+    assert "not used (1)" in (await node.done("POST", CONFIG, {"jwt_validation_pubkeys": [damaged]}))["warnings"][0]

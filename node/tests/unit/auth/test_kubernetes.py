@@ -100,7 +100,7 @@ async def test_unusable_settings_and_roles_are_refused(setup: Setup) -> None:
         (CONFIG, {}),
         (CONFIG, setup.config | {"kubernetes_ca_cert": "", "disable_local_ca_jwt": True}),
         (CONFIG, setup.config | {"pem_keys": ["text"]}),
-        (CONFIG, setup.config | {"token_reviewer_jwt": "text"}),
+        (CONFIG, setup.config | {"token_reviewer_jwt": "two\nlines"}),
         (ROLE, {"bound_service_account_namespace_selector": '{"matchLabels": {"a": "b"}}'}),
         (ROLE, {"bound_service_account_names": []}),
         (ROLE, {"bound_service_account_names": ["*", "web"]}),
@@ -138,3 +138,49 @@ async def test_only_the_log_says_why_kubernetes_refused_a_token(setup: Setup, ca
     status, body = await setup.log_in(setup.api.token(audience="other"))
     assert (status, body["errors"]) == (403, ["permission denied"])
     assert any("invalid bearer token" in str(vars(record)) for record in caplog.records)
+
+
+async def test_the_reviewer_may_have_any_bearer_token(setup: Setup) -> None:
+    setup.api.reviewers.add("token-ab12c:x7x7")
+    await setup.configure(token_reviewer_jwt="token-ab12c:x7x7\n")
+    assert await setup.status(setup.api.token()) == 200
+
+
+async def test_every_part_of_a_review_is_checked(setup: Setup) -> None:
+    await setup.node.done("POST", ROLE, {"bound_service_account_names": "*", "audience": ""})
+    account = "system:serviceaccount:shop:web"
+    odd: list[dict[str, Any]] = [
+        {"error": "the token could not be checked"},
+        {"authenticated": "true"},
+        {"user": account},
+        {"user": {"username": account}},
+        {"user": {"username": account, "uid": ["uid-1"]}},
+        {"user": {"username": account, "uid": "uid-2"}},
+        *({"user": {"username": name, "uid": "uid-1"}} for name in (account[:-4], account + ":x", account + "-2")),
+        *({"audiences": audiences} for audiences in (None, [], ["other"], CLIENT)),
+    ]
+    assert await setup.status(setup.api.token()) == 200
+    for setup.api.changed in odd:
+        assert await setup.status(setup.api.token()) == 403, setup.api.changed
+
+
+async def test_a_burst_of_logins_is_reviewed_at_once(setup: Setup, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(service, "DEADLINE_S", 120)
+    monkeypatch.setattr("holdfast.remote.client._READ_TIMEOUT_S", 120)
+    monkeypatch.setattr("holdfast.remote.client._CONNECT_TIMEOUT_S", 120)
+    setup.api.responding.clear()
+    token = setup.api.token()
+    logins = asyncio.gather(*(setup.status(token) for _ in range(200)))
+    async with asyncio.timeout(100):
+        while len(setup.api.asked) < 200:
+            await asyncio.sleep(0.01)
+    setup.api.responding.set()
+    assert set(await logins) == {200}
+
+
+async def test_a_login_that_finds_no_free_call_says_so(setup: Setup, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(service, "_MAX_CALLS", 0)
+    monkeypatch.setattr(service, "_QUEUE_WAIT_S", 0)
+    status, body = await setup.log_in(setup.api.token())
+    assert status == 503
+    assert "this server is already waiting" in body["errors"][0]

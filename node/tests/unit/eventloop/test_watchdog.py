@@ -102,9 +102,9 @@ def test_a_protocol_is_watched_too(run: Run) -> None:
     assert "data_received" in found[0]
 
 
-def test_exempt_steps_are_not_logged(run: Run) -> None:
+def test_the_step_that_ends_the_startup_is_not_logged(run: Run) -> None:
     async def job() -> None:
-        watchdog.expect_slow_step("taking up a state")
+        watchdog.watch()
         work(0.2)
 
     assert run(job) == []

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import json
 import tracemalloc
 import uuid
@@ -15,7 +16,9 @@ import pytest
 from holdfast.audit.registry import DEVICES
 from holdfast.audit.types import AuditSettings, DeviceConfig
 from holdfast.core.upgrade_guard import FORMAT_MARKERS, IDENTITY_FORMAT
-from holdfast.identity.records import PREFIX, Entity
+from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.identity.records import PREFIX, REVISION, Entity
+from holdfast.identity.store import IdentityStore
 from holdfast.storage.batches import MAX_KEYS
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Unavailable
@@ -513,3 +516,124 @@ async def test_an_alias_is_local_if_its_auth_method_is(site: Site, local: bool) 
     accessor = (await site.get("sys/auth"))["people/"]["accessor"]
     alias = await site.post("identity/entity-alias", name="ann", mount_accessor=accessor)
     assert (await site.get(f"identity/entity-alias/id/{alias['id']}"))["local"] is local
+
+
+async def test_a_policy_can_allow_slashes_but_never_wildcards(cluster: Any) -> None:
+    site, path = await Site(cluster).build(), "sys/policies/acl/own"
+    policy = {"policy": OWN_FOLDER % "identity.entity.metadata.home", "allow_slashes_in_identity_templates": True}
+    token, entity = await site.user("ann", metadata={"home": "ann/inner"})
+    cluster.cluster.format = 4
+    assert "finish-upgrade" in await site.refusal(path, **policy)
+    cluster.cluster.format = 5
+    await site.post(path, **policy)
+    assert (await site.get(path))["allow_slashes_in_identity_templates"]
+    assert await cluster.stored(FORMAT_MARKERS[5])
+    for _ in range(2):
+        assert await site.reads(token) == ["ann/inner"]
+        cluster.core.unsealed().policies.forget()
+    await site.post(
+        path, **policy | {"policy": 'path "{{identity.entity.metadata.home}}/*" { capabilities = ["read"] }'}
+    )
+    for value, readable in (("kv/bob", ["bob"]), ("kv/+", []), ("/", [])):
+        await site.post(f"identity/entity/id/{entity}", metadata={"home": value})
+        assert await site.reads(token) == readable, value
+    await site.post(f"identity/entity/id/{entity}", metadata={"home": "ann/inner"})
+    await site.policy("own", str(policy["policy"]))
+    assert await site.reads(token) == []
+
+
+@pytest.mark.parametrize("field", ["member_entity_ids", "member_group_ids", "policies"])
+async def test_null_empties_a_list(site: Site, field: str) -> None:
+    token, entity = await site.user("ann")
+    inner = (await site.post("identity/group", member_entity_ids=[entity]))["id"]
+    members = {"member_entity_ids": [entity]} if field == "member_entity_ids" else {"member_group_ids": [inner]}
+    await site.post("identity/group/name/team", policies=["reader"], **members)
+    assert await site.reads(token) == EVERYTHING
+    await site.post("identity/group/name/team", **{field: None})
+    assert await site.reads(token) == []
+
+
+async def test_a_group_alias_has_no_second_name_for_its_group(site: Site) -> None:
+    admins = (await site.post("identity/group", type="external"))["id"]
+    alias = await site.post("identity/group-alias", name="mine", mount_accessor=site.accessor, entity_id=admins)
+    assert alias["canonical_id"] != admins
+
+
+@pytest.mark.parametrize("path", ["entity/name", "entity-alias/id"])
+async def test_a_short_page_reads_few_records(site: Site, path: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    await site.node.core.unsealed().identities.names(Entity)
+    for number in range(60):
+        await site.post("identity/entity-alias", name=f"user{number}", mount_accessor=site.accessor)
+    get, read = site.node.storage.get, []
+
+    async def noted(key: str) -> Any:
+        read.append(key)
+        return await get(key)
+
+    monkeypatch.setattr(site.node.storage, "get", noted)
+    assert len((await site.node.done("LIST", f"identity/{path}", {"limit": 5}))["data"]["keys"]) == 5
+    assert len([key for key in read if key.startswith(PREFIX + "entity/")]) <= 5
+
+
+async def test_the_list_of_names_follows_every_change(site: Site) -> None:
+    async def names() -> Any:
+        return (await site.get("identity/entity/name", "LIST"))["keys"]
+
+    ids = {name: (await site.post("identity/entity", name=name))["id"] for name in "abcd"}
+    first, *_ = await asyncio.gather(  # The changes arrive while the names are being read.
+        names(), site.post(f"identity/entity/id/{ids['d']}", name="e"), site.post("identity/entity", name="d")
+    )
+    assert first[:3] == list("abc")
+    assert await names() == list("abcde")
+    await site.post("identity/entity/name/B")
+    await site.node.done("DELETE", "identity/entity/name/a")
+    await site.post("identity/group", name="group")
+    assert await names() == list("Bcde")
+    state = site.node.core.unsealed()
+    await IdentityStore(state.identities.view, state.tokens.salted).delete(Entity, ids["c"])  # As another leader would.
+    assert await names() == list("Bde")
+
+
+async def test_entities_share_their_groups_in_memory(cluster: Any) -> None:
+    site = await Site(cluster).build()
+    users = [await site.user(f"user{number}") for number in range(21)]
+    staff = await site.post("identity/group", member_entity_ids=[entity for _, entity in users])
+    for _ in range(200):
+        await site.post("identity/group", member_group_ids=[staff["id"]])
+    await site.reads(users.pop()[0])
+    tracemalloc.start()
+    try:
+        for token, _ in users:
+            await site.reads(token)
+        assert tracemalloc.get_traced_memory()[0] / len(users) < 20_000
+    finally:
+        tracemalloc.stop()
+
+
+async def test_changes_from_another_server_refuse_no_request(cluster: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A standby cannot hold changes back. Here one arrives at every pause of a request."""
+    site, state = await Site(cluster).build(), cluster.core.unsealed()
+    token, entity = await site.user("ann")
+    await site.post("identity/group", member_entity_ids=[entity], policies=["reader"])
+
+    async def pause(_: Any) -> None:
+        await state.identities.view.transaction({}, {REVISION: uuid.uuid4().bytes})
+
+    monkeypatch.setattr(TimeSlicer, "__call__", pause)
+    assert await site.reads(token) == EVERYTHING
+
+
+async def test_emptying_an_external_group_is_refused(site: Site) -> None:
+    await site.user("ann")
+    await site.external("staff", "ann")
+    assert "can't be set manually" in await site.refusal("identity/group/name/staff", member_entity_ids=None)
+
+
+async def test_a_profile_keeps_no_acl_that_has_left_its_cache(site: Site) -> None:
+    token, entity = await site.user("ann")
+    state = site.node.core.unsealed()
+    await site.reads(token)
+    assert len((await state.identities.profile(entity)).derived) == 1
+    state.policies.forget()
+    gc.collect()
+    assert not (await state.identities.profile(entity)).derived

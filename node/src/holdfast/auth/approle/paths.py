@@ -29,7 +29,7 @@ from holdfast.framework.pagination import PAGE, list_page, listing, page_bounds
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, Exists, Handler, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.logical.ttl import TtlLimits
 
@@ -44,6 +44,7 @@ _DEPRECATED = (
 _ROLE_ID = Parameter("role_id", help="The role ID.", normalize=str.strip)
 _SECRET_ID = Parameter("secret_id", help="The secret ID.", normalize=str.strip)
 _ACCESSOR = Parameter("secret_id_accessor", help="The accessor of the secret ID.", normalize=str.strip)
+_GRANTS = {"": Grants.ALWAYS, "/policies": Grants.POSSIBLY}  # By the path below a role.
 
 
 def _role_route(
@@ -56,6 +57,7 @@ def _role_route(
         parameters=parameters,
         caseless=frozenset({"role_name"}),
         exists=exists,
+        grants=_GRANTS.get(path, Grants.NEVER),
     )
 
 
@@ -75,6 +77,7 @@ class AppRole(AuthMethod):
     """The AppRole auth method, which manages roles and their secret IDs, and logs clients in with them."""
 
     kind = "approle"
+    holders = ROLES
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
@@ -176,7 +179,9 @@ class AppRole(AuthMethod):
 
     async def _write_part(self, request: AuthRequest) -> None:
         part = _part(request)
-        data = {name: request.data[name] for name in part.names if request.data.get(name) is not None}
+        lists = {item.name for item in roles.PARAMETERS if item.kind == "[]string"}  # Null empties these.
+        sent = {name: [] if value is None and name in lists else value for name, value in request.data.items()}
+        data = {name: sent[name] for name in part.names if sent.get(name) is not None}
         if not data or any(
             name in data and not texts(data, name) for name in ("bound_cidr_list", "secret_id_bound_cidrs")
         ):

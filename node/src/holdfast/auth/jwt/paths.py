@@ -3,27 +3,32 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import hmac
+import logging
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
 from holdfast.auth.jwt import claims, pending, schemas
-from holdfast.auth.jwt.provider import Provider
+from holdfast.auth.jwt.provider import Provider, reason
 from holdfast.auth.records import Record, seconds
 from holdfast.auth.role_method import SETTINGS, RoleMethod, shared_routes
-from holdfast.auth.signatures import ALGORITHMS, InvalidToken
+from holdfast.auth.signatures import ALGORITHMS, InvalidToken, pem_warnings
 from holdfast.auth.types import AuthRequest, LoginResponse, invalid_credentials
 from holdfast.framework.routes import READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import MAX_JWT_CHARS, Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.logical.ttl import TtlLimits
 from holdfast.remote.client import RemoteError
+from holdfast.storage.types import Version
+from holdfast.telemetry.rate_limit import RateLimitedLog
 
+_LOG = RateLimitedLog(logging.getLogger("holdfast.auth"))
 _ROLE = Parameter("role", help="The role. The default is default_role.")
 _CLIENT_NONCE = Parameter("client_nonce", help="A random text that must be the same in auth_url and callback.")
 _CALLBACK = ("state", "code", "id_token", "iss", "error", "error_description", "error_uri", "scope", "session_state")
@@ -47,7 +52,7 @@ class Jwt(RoleMethod):
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._known: Provider | None = None
+        self._known: tuple[Version, Provider] | None = None
         self._pending = pending.Pending()
 
     async def check_config(self, config: Record, data: Mapping[str, Any]) -> list[str]:
@@ -60,7 +65,7 @@ class Jwt(RoleMethod):
                 await Provider(config).load()
         except RemoteError as error:
             raise ApiError(400, f"error checking the source of keys: {error}") from None
-        return []
+        return await asyncio.to_thread(pem_warnings, "jwt_validation_pubkeys", config["jwt_validation_pubkeys"] or ())
 
     def check_role(self, role: Record) -> list[str]:
         """Check a role. Raises ApiError 400."""
@@ -74,10 +79,11 @@ class Jwt(RoleMethod):
         return shown | {name: shown[name] or [] for name in lists} | {"provider_config": {}}
 
     async def _provider(self) -> Provider:
-        config = await self.config()
-        if self._known is None or self._known.config != config:
-            self._known = Provider(config)
-        return self._known
+        """Return the provider. Every write of the settings replaces it, and so ends the keys that it has withdrawn."""
+        config, version = await self.config()
+        if self._known is None or self._known[0] != version or self._known[1].config != config:
+            self._known = version, Provider(config)
+        return self._known[1]
 
     async def _usable_role(self, name: str, role_type: str, address: str) -> Record:
         if not name:
@@ -108,7 +114,7 @@ class Jwt(RoleMethod):
         with _as_api_errors():
             found = await provider.verified(token, provider.config["jwt_supported_algs"] or ALGORITHMS)
             claims.check_times(found, role, time.time())
-            claims.check_recipient(found, role, provider.issuer)
+            claims.check_recipient(found, role, provider.config["bound_issuer"] or provider.issuer)
             return await self._response(name, role, found, request)
 
     async def _auth_url(self, request: AuthRequest) -> Response:
@@ -145,7 +151,9 @@ class Jwt(RoleMethod):
         if login.client_nonce and not hmac.compare_digest(login.client_nonce.encode(), client_nonce.encode()):
             raise invalid_credentials("invalid client_nonce")
         if not code:
-            raise invalid_credentials("No code received. The provider has refused the login.")
+            raise invalid_credentials(
+                f"No code received. The provider has refused the login. {reason(request.data)}".strip()
+            )
         provider, role = await self._provider(), await self._usable_role(login.role, "oidc", request.address)
         with _as_api_errors():
             id_token, access_token = await provider.exchange(code, login.redirect_uri, login.verifier)
@@ -153,8 +161,16 @@ class Jwt(RoleMethod):
             claims.check_times(found, role, time.time())
             claims.check_recipient(found, role, provider.issuer)
             claims.check_id_token(found, role, provider.config["oidc_client_id"], login.nonce, time.time())
-            found |= await provider.user_info(access_token, found["sub"])
-            return await self._response(login.role, role, found, request)
+            try:
+                found |= await provider.user_info(access_token, found["sub"])
+                failure = ""
+            except RemoteError as error:  # The ID token may have all the claims that the role needs.
+                _LOG.line("the userinfo endpoint failed", {"role": login.role, "reason": str(error)})
+                failure = f"; the userinfo endpoint failed: {error}"
+            try:
+                return await self._response(login.role, role, found, request)
+            except InvalidToken as error:
+                raise InvalidToken(f"{error}{failure}") from None
 
     routes = Routes(
         *shared_routes(config_schema, role_schema),
@@ -162,7 +178,7 @@ class Jwt(RoleMethod):
             "login",
             {UPDATE: _login},
             "Log in with a signed token.",
-            parameters=(_ROLE, Parameter("jwt", help="The token.")),
+            parameters=(_ROLE, Parameter("jwt", help="The token.", longest=MAX_JWT_CHARS)),
             login=True,
         ),
         MountRoute(

@@ -7,19 +7,29 @@ import asyncio
 import base64
 import math
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import Any
 from urllib.parse import quote_plus, urlencode
 
 from holdfast.auth import signatures
 from holdfast.auth.records import Record
-from holdfast.auth.signatures import PublicKey, UnknownKey
+from holdfast.auth.signatures import ALGORITHMS, InvalidToken, PublicKey, UnknownKey
 from holdfast.remote.client import RemoteError
-from holdfast.remote.service import Service, is_url
+from holdfast.remote.service import Service, as_object, is_url
+from holdfast.telemetry.redact import MASK
 
 _WELL_KNOWN = "/.well-known/openid-configuration"
 _REFRESH_PAUSE_S = 5.0  # Anyone can send a token with an unknown key, so that must not cause a request each time.
 _MAX_AGE_S = 900.0  # A key that the provider has withdrawn stops working after this time.
+_MAX_REASON_CHARS = 300
+
+
+def reason(refusal: Mapping[str, Any], *secrets: str) -> str:
+    """Return the error code and the description in a provider's refusal as one short line, or "" if it has none."""
+    text = ": ".join(str(refusal[name]) for name in ("error", "error_description") if refusal.get(name))
+    for secret in filter(None, secrets):
+        text = text.replace(secret, MASK)
+    return "".join(char if char.isprintable() else " " for char in text[:_MAX_REASON_CHARS])
 
 
 class Provider:
@@ -36,8 +46,8 @@ class Provider:
 
     @property
     def issuer(self) -> str:
-        """Return the `iss` claim that tokens must have, or "" if any will do. Call `load` first."""
-        return str(self.config["bound_issuer"] or self._discovery.get("issuer", ""))
+        """Return the issuer in the discovery document, or "" if there is none. Call `load` first."""
+        return str(self._discovery.get("issuer", ""))
 
     async def load(self, *, again: bool = False) -> None:
         """Fetch the discovery document and the keys, unless they are recent. Concurrent callers share one attempt."""
@@ -66,7 +76,7 @@ class Provider:
                 if not keys:
                     raise RemoteError("it has no usable signing key")
             else:
-                keys = await asyncio.to_thread(list, map(signatures.from_pem, config["jwt_validation_pubkeys"]))
+                keys = await asyncio.to_thread(signatures.from_pem, config["jwt_validation_pubkeys"])
         except RemoteError as error:
             self._tried = time.monotonic()
             return f"{url} cannot be used: {error}"
@@ -114,23 +124,43 @@ class Provider:
         ways: list[tuple[dict[str, str], dict[str, str]]] = [({}, {"client_id": client})]
         if secret:
             ways = [({"Authorization": f"Basic {basic}"}, {}), ({}, {"client_id": client, "client_secret": secret})]
+        reasons = []
         for headers, credentials in ways:
             headers["Content-Type"] = "application/x-www-form-urlencoded"
             body = urlencode(form | credentials).encode()
             status, answer = await self._service.call(self._endpoint("token_endpoint"), body, headers)
+            reasons.append(reason(answer, secret, basic, code) or f"status {status}, and no ID token")
             if status == 200 or answer.get("error") == "invalid_grant":
                 break
         if status != 200 or not isinstance(answer.get("id_token"), str):
-            reason = str(answer.get("error") or f"status {status}, and no ID token")[:100]
-            raise RemoteError(f"the provider did not exchange the code ({reason})")
+            raise RemoteError(f"the provider did not exchange the code ({'; '.join(dict.fromkeys(reasons))})")
         return answer["id_token"], str(answer.get("access_token") or "")
 
     async def user_info(self, access_token: str, subject: object) -> dict[str, Any]:
-        """Return the claims of the userinfo endpoint, or {} if it fails or is about another subject."""
-        try:
-            headers = {"Authorization": f"Bearer {access_token}"}
-            usable = access_token and access_token.isascii() and access_token.isprintable()
-            found = await self._service.document(self._endpoint("userinfo_endpoint"), headers) if usable else {}
-        except RemoteError:
+        """Return the claims of the userinfo endpoint, or {} if there is none. They may be signed."""
+        if not (access_token and self._discovery.get("userinfo_endpoint")):
             return {}
-        return found if found.get("sub") == subject else {}
+        if not (access_token.isascii() and access_token.isprintable()):
+            raise RemoteError("the access token cannot be sent in a header")
+        headers = {"Authorization": f"Bearer {access_token}", "Accept": "application/json, application/jwt"}
+        status, body = await self._service.fetch(self._endpoint("userinfo_endpoint"), None, headers)
+        found = as_object(body)
+        if status != 200:
+            raise RemoteError(f"it responded with status {status} {reason(found, access_token)}".strip())
+        found = found or await self._signed_user_info(body.decode("ascii", "replace").strip())
+        if found.get("sub") != subject:
+            raise RemoteError("its response is about another subject")
+        return found
+
+    async def _signed_user_info(self, token: str) -> dict[str, Any]:
+        try:
+            found = await self.verified(token, self.config["jwt_supported_algs"] or ALGORITHMS)
+        except InvalidToken as error:
+            raise RemoteError(f"its response is neither JSON nor signed by the provider: {error}") from None
+        client = self.config["oidc_client_id"]
+        audience = found.get("aud", client)
+        if found.get("iss", self.issuer) != self.issuer or client not in (
+            audience if isinstance(audience, list) else [audience]
+        ):
+            raise RemoteError("its response is from another issuer, or for another client")
+        return found

@@ -23,7 +23,7 @@ CONFIG = Schema(
     Field(Parameter("jwks_ca_pem", help="The CAs for that URL.", longest=MAX_PEM_CHARS)),
     Field(Parameter("jwt_validation_pubkeys", "[]string", "Public keys in PEM.", longest=MAX_PEM_CHARS)),
     Field(Parameter("jwt_supported_algs", "[]string", "The accepted algorithms. OIDC roles default to RS256.")),
-    Field(Parameter("bound_issuer", help="The iss claim that tokens must have.")),
+    Field(Parameter("bound_issuer", help="The iss claim that the tokens of JWT roles must have.")),
     Field(Parameter("default_role", help="The role for a login that names none.")),
     Field(Parameter("oidc_response_mode", help="query or form_post. It has no effect on the code flow.")),
     Field(Parameter("oidc_response_types", "[]string", "Only code is supported.")),

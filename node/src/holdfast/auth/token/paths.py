@@ -19,7 +19,7 @@ from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Ro
 from holdfast.framework.view import View, repeated
 from holdfast.identity.store import IdentityStore
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Response, wrapped
 from holdfast.logical.ttl import TtlLimits, time_to_live
 
@@ -299,8 +299,20 @@ class TokenPaths(BackendType):
         return None
 
     routes = Routes(
-        MountRoute("create", {UPDATE: _create}, "Create a child of the calling token.", parameters=_CREATE),
-        MountRoute("create-orphan", {UPDATE: _create_orphan}, "Create a token without a parent.", parameters=_CREATE),
+        MountRoute(
+            "create",
+            {UPDATE: _create},
+            "Create a child of the calling token.",
+            parameters=_CREATE,
+            grants=Grants.WITH_SUDO,
+        ),
+        MountRoute(
+            "create-orphan",
+            {UPDATE: _create_orphan},
+            "Create a token without a parent.",
+            parameters=_CREATE,
+            grants=Grants.WITH_SUDO,
+        ),
         MountRoute("create/:role_name", {UPDATE: _create_with_role}, "Create a token with a role.", parameters=_CREATE),
         MountRoute("roles", {LIST: _list_roles}, "List the token roles.", parameters=PAGE),
         MountRoute(
@@ -309,6 +321,7 @@ class TokenPaths(BackendType):
             "Write a token role, read its settings, or remove it.",
             parameters=roles.PARAMETERS,
             exists=_role_exists,
+            grants=Grants.POSSIBLY,
         ),
         MountRoute(
             "lookup-self",

@@ -117,18 +117,26 @@ class Revocations:
                 return
             await self._remove_where(batch, issued)
 
-    async def revoke_below(self, prefix: str, accessor: str = "") -> None:
+    async def revoke_below(self, prefix: str, accessor: str = "", *, caseless_from: int | None = None) -> None:
         """Delete the tokens that were issued at or below the path `prefix`, which ends in "/", and their descendants.
 
         With `accessor`, delete only those from that mount. Root tokens from initialisation or key holders are kept.
+        Case does not matter in the part of a path that begins at the index `caseless_from`.
         """
 
+        def compared(path: str) -> str:
+            return path if caseless_from is None else path[:caseless_from] + path[caseless_from:].lower()
+
         def issued(entry: TokenEntry) -> bool:
-            below = f"{entry.path}/".startswith(prefix) and entry.path != ROOT_TOKEN_PATH
+            below = compared(f"{entry.path}/").startswith(compared(prefix)) and entry.path != ROOT_TOKEN_PATH
             return below and (not accessor or entry.issued_by(accessor))
 
         async for batch in self._batches(issued):
             await self._remove_where(batch, issued)
+
+    async def policy_sets(self) -> set[frozenset[str]]:
+        """Return each combination of policies that a token has."""
+        return {frozenset(token.entry.policies) async for token in self._all()}
 
     async def _batches(self, wanted: Callable[[TokenEntry], bool]) -> AsyncIterator[list[_Token]]:
         """Yield all tokens for whose entry `wanted` returns True, in batches."""

@@ -53,6 +53,7 @@ PARAMETERS = (
         replace(_SHARED["token_" + name], name=name, help=f"A legacy alias of token_{name}.", same_as="token_" + name)
         for name in _LEGACY
     ),
+    *(replace(_SHARED[name], help=f"Not supported; use {instead}.") for name, instead in _REFUSED.items()),
 )
 
 

@@ -104,6 +104,10 @@ def _scan_directory(disk: Disk, file: TailMarkerFile, scan: _Scan) -> None:
     for name in names:
         try:
             data = disk.read(name)
+        except PermissionError:
+            raise WalError(
+                f"{name} cannot be read: permission denied; give the server's account access to it"
+            ) from None
         except OSError as error:
             raise CorruptionError(f"{name} cannot be read: {error.strerror or error}; repair the disk first") from None
         last = name == names[-1]

@@ -27,7 +27,7 @@ from holdfast.core.policy.list_filter import filtered
 from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Outcome, Request, ServedBy
 from holdfast.core.router import Route, Router
 from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
-from holdfast.logical.ignored import warn
+from holdfast.logical import ignored
 from holdfast.logical.path_spec import MAX_STRING_CHARS
 from holdfast.logical.response import (
     ApiError,
@@ -103,6 +103,9 @@ class Pipeline:
             request.auth_requirement = route.token if route.open is None else self._requirement(route, request)
             if request.auth_requirement is not AuthRequirement.NONE:
                 request.client = await self._look_up_token(state, request)
+            elif route.open is not None and request.token and not self.core.is_active():
+                with contextlib.suppress(ApiError, StorageError):  # A valid token may send a larger body.
+                    request.client = await self._look_up_token(state, request)
         else:
             request.auth_requirement = route.token
         return route
@@ -220,6 +223,7 @@ class Pipeline:
             if route.open is not None:  # Decide again, because a standby could not tell and mounts may have changed.
                 login = request.mount_route is not None and request.mount_route.login
                 request.auth_requirement = AuthRequirement.NONE if login else route.token
+                request.client = None if login else request.client
         if decoded and request.body and len(request.body) > MAX_STRING_CHARS:
             await field_limits.check(request.mount_route or route, request.data, self.core.storage.value_limit)
 
@@ -310,14 +314,23 @@ class Pipeline:
             if operation in _LISTS:  # A list has a different path, which ends in "/".
                 raise unsupported_path()
             raise unsupported_operation()
-        response = await handler(self.core, request)
+        row, sent = request.mount_route or route, request.data
+        checked = sent and not row.any_fields
+        if checked and not sent.keys() <= row.parameter_names:
+            request.data = ignored.declared(operation, sent, row.parameter_names)
+        try:
+            response = await handler(self.core, request)
+        finally:
+            used, request.data = request.data, sent  # The audit log shows all fields.
         if operation in _LISTS and request.acl is not None and (template := request.acl.shown(request.path)):
             response = await filtered(response, template, request.path, partial(self._may_see, request.acl))
         if route.form is BodyFormat.BARE:
             if response is not None:
                 response.bare = True
-        elif route.form is BodyFormat.ENVELOPE and not route.any_fields:
-            warn(response, operation, request.data, [item.name for item in route.parameters], request.params)
+        elif checked and route.form is BodyFormat.ENVELOPE:
+            if response is None:  # A warning alone is not wrapped.
+                return ignored.with_warnings(None, row, sent, used, request.params) if operation in _WRITES else None
+            ignored.with_warnings(response, row, sent, used, request.params)
         if request.wrap_ttl and response is not None and not (response.bare or response.wrap_info):
             return await self._wrapped(response, request)
         return response

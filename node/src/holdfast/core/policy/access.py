@@ -38,7 +38,8 @@ class Access:
         if shared not in profile.derived:
             if len(profile.derived) >= _MAX_ACLS_PER_ENTITY:
                 profile.derived.clear()
-            own = [templates.expanded(rule, profile.values, self._paths) for rule in shared.templated]
+            values = profile.values({name for rule in shared.templated for name in templates.names(rule.path)})
+            own = [templates.expanded(rule, values, self._paths) for rule in shared.templated]
             profile.derived[shared] = shared.with_rules([rule for rule in own if rule])
         return profile.derived[shared], profile.policies
 

@@ -91,7 +91,8 @@ class Rule:
     """One path block of a policy.
 
     `path` is canonical and lacks the final "*" of a prefix rule. `expires` is a Unix time. A `templated` rule
-    has identity templates in its path, and applies only after they are expanded (core/policy/templates.py).
+    has identity templates in its path, and applies only after they are expanded (core/policy/templates.py). With
+    `slashes`, their values may contain slashes.
     """
 
     path: str
@@ -100,6 +101,7 @@ class Rule:
     permission: Permission
     expires: float = math.inf
     templated: bool = False
+    slashes: bool = False
 
 
 class Acl:

@@ -10,7 +10,7 @@ import json
 import logging
 import time
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -20,7 +20,13 @@ from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Acl, Rule
 from holdfast.core.policy.hcl import PolicySyntaxError, decode
 from holdfast.core.policy.parser import parse_policy, read_policy
-from holdfast.core.upgrade_guard import IDENTITY_FORMAT, SAFEGUARDS_FORMAT, require_format
+from holdfast.core.upgrade_guard import (
+    FORMAT_MARKERS,
+    IDENTITY_FORMAT,
+    SAFEGUARDS_FORMAT,
+    TEMPLATE_SLASHES_FORMAT,
+    require_format,
+)
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.logical.response import ApiError
 from holdfast.storage.space_freeing import frees_space
@@ -29,11 +35,17 @@ from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFail
 PREFIX = "sys/policy/"
 _MAX_LOGGED = 100  # Maximum number of unreadable policies that are logged.
 _MAX_COMPILED = 10_000
+_MAX_ACLS, _MAX_ACL_RULES = 10_000, 200_000  # The cached ACLs, and the rules in all of them together.
 _ATTEMPTS = 5
 _NO_EXPIRATION = ("", "0001-01-01T00:00:00Z")
+# This is not OpenBao's name for the field. Version 0.3.0 kept that one from converted snapshots without applying it, and
+# an upgrade must not begin to.
+ALLOWS_SLASHES = "TemplateSlashes"
 # The known fields of a stored policy. A policy with an expiration is unusable here. Writing it again removes the
 # expiration.
-_KNOWN_FIELDS = frozenset(("DataVersion", "CASRequired", "Raw", "Type", "Templated", "Modified", "Expiration"))
+_KNOWN_FIELDS = frozenset(
+    ("DataVersion", "CASRequired", "Raw", "Type", "Templated", "Modified", "Expiration", ALLOWS_SLASHES)
+)
 DEFAULT_POLICY = """
 # Allow tokens to look up their own properties
 path "auth/token/lookup-self" {
@@ -103,6 +115,7 @@ class Policy:
     modified: str
     cas_required: bool = False
     more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
+    allows_slashes: bool = False  # In the values of identity templates.
 
     def to_bytes(self) -> bytes:
         """Serialise the policy in OpenBao's storage format."""
@@ -114,6 +127,7 @@ class Policy:
             "Type": 0,
             "Templated": "{{" in self.text,
             "Modified": self.modified,
+            **({ALLOWS_SLASHES: True} if self.allows_slashes else {}),
         }
         return json.dumps(fields).encode()
 
@@ -128,7 +142,12 @@ class Policy:
             fields.get("Modified", ""),
             fields.get("CASRequired", False),
             {key: value for key, value in fields.items() if key not in _KNOWN_FIELDS},
+            bool(fields.get(ALLOWS_SLASHES)),
         )
+
+    def applied(self, rules: list[Rule]) -> list[Rule]:
+        """Return the rules of the policy's text with the policy's settings."""
+        return [replace(rule, slashes=True) for rule in rules] if self.allows_slashes else rules
 
 
 _ROOT = Acl((), Paths(), root=True)
@@ -166,7 +185,7 @@ def _compile(version: Version, name: str, stored: bytes, paths: Paths) -> _Compi
             return _Compiled(version, None, "the policy has an expiration, which is not supported")
         if not policy.text:
             return _Compiled(version, None, "the policy has no text")
-        return _Compiled(version, read_policy(policy.text, paths)[0])
+        return _Compiled(version, policy.applied(read_policy(policy.text, paths)[0]))
     except PolicySyntaxError as error:
         return _Compiled(version, None, str(error))
     except Exception as error:
@@ -189,11 +208,13 @@ class PolicyStore:
         self._parsing: dict[tuple[str, Version], asyncio.Task[_Compiled]] = {}
         self._logged: set[tuple[str, Version]] = set()
         self._acls: dict[tuple[str, ...], tuple[list[Version], Acl]] = {}
+        self._acl_rules = 0
 
     def forget(self) -> None:
         """Clear the cache of compiled policies. Call this when the stored state has changed."""
         self._rules.clear()
         self._acls.clear()
+        self._acl_rules = 0
 
     async def names(self) -> list[str]:
         """Return the sorted names of all policies, including "root"."""
@@ -213,7 +234,13 @@ class PolicyStore:
         item = await self._barrier.get(PREFIX + name)
         return None if item is None else Policy.from_bytes(name, item.value)
 
-    async def put(self, name: str, text: str, cas: int | None = None, cas_required: bool = False) -> list[str]:
+    async def rules(self, name: str) -> list[Rule]:
+        """Return the rules of a stored policy. One that does not exist or is unreadable has none."""
+        return (await self._compiled(name, await self._barrier.version(PREFIX + name))).rules or []
+
+    async def put(
+        self, name: str, text: str, cas: int | None = None, cas_required: bool = False, *, allows_slashes: bool = False
+    ) -> list[str]:
         """Store a policy, and return warnings for its author.
 
         `cas` is the version that the policy must have now, or -1 if it must not exist. Raises ApiError 400 for an
@@ -235,6 +262,11 @@ class PolicyStore:
                 "rules with identity templates neither grant nor deny until the upgrade is finished: when every server "
                 "runs the new version, run 'holdfast operator raft finish-upgrade'"
             )
+        if allows_slashes:
+            require_format(self._cluster, TEMPLATE_SLASHES_FORMAT, "allow_slashes_in_identity_templates")
+            await self._barrier.transaction(
+                {}, {FORMAT_MARKERS[TEMPLATE_SLASHES_FORMAT]: b"%d" % TEMPLATE_SLASHES_FORMAT}
+            )
         async with self._queues.turn(name):
             for _ in range(_ATTEMPTS):
                 item = await self._barrier.get(PREFIX + name)
@@ -246,13 +278,13 @@ class PolicyStore:
                 if cas not in (None, -1) and cas != (known.version if known else 0):
                     raise ApiError(400, "check-and-set parameter did not match the current version")
                 number, more = (known.version + 1, known.more) if known else (1, {})
-                policy = Policy(name, text, number, _now(), cas_required, more)
+                policy = Policy(name, text, number, _now(), cas_required, more, allows_slashes)
                 expected = {PREFIX + name: item.version if item else ABSENT}
                 try:
                     version = await self._barrier.transaction(expected, {PREFIX + name: policy.to_bytes()})
                 except PreconditionFailed:
                     continue
-                self._rules[name] = _Compiled(version, rules)
+                self._rules[name] = _Compiled(version, policy.applied(rules))
                 return warnings
         raise ApiError(409, "the policy kept changing while it was being written; try again")
 
@@ -309,8 +341,10 @@ class PolicyStore:
         # An unreadable policy might contain deny rules, so deny everything, regardless of the other policies.
         readable = [policy.rules for policy in compiled if policy.rules is not None]
         acl = Acl(readable, self._paths) if len(readable) == len(compiled) else _DENY_ALL_ACL
-        if len(self._acls) > 10_000:
+        if len(self._acls) > _MAX_ACLS or self._acl_rules > _MAX_ACL_RULES:
             self._acls.clear()
+            self._acl_rules = 0
+        self._acl_rules += len(key) + sum(map(len, readable))
         self._acls[key] = versions, acl
         return acl
 

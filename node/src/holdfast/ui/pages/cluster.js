@@ -24,6 +24,8 @@ async function observe() {
   });
   const [autopilot, upgrade, metrics] = hasLeader ? await Promise.all(PATHS.map(optional)) : [];
   if (denied.length && !(await api.accepts())) throw new api.ApiError(403, "Your session has ended.");
+  // The record of the scheduled snapshots. Without it, the age of a snapshot has a fixed limit.
+  const record = metrics && await api.request("GET", "holdfast/snapshot", { timeout: 10 }).catch(() => null);
   /** @type {Map<string, number>} */
   const gauges = new Map(metrics?.Gauges.map((/** @type {any} */ gauge) => [gauge.Name, Number(JSON.stringify(gauge.Value))]));
   const saved = gauges.get("holdfast.snapshot.saved_timestamp_seconds");
@@ -34,6 +36,7 @@ async function observe() {
     autopilot: autopilot?.data ?? null,
     upgrade: upgrade?.data ?? null,
     snapshotAge: saved === undefined ? null : saved ? api.serverTime() / 1000 - saved : Infinity,
+    snapshotInterval: Number(record?.data?.every) || null,
     disk: free === undefined ? null : { free, used: gauges.get("holdfast.storage.size_bytes") ?? 0 },
   };
   return { state, denied: denied.sort(), errors: [...new Set(errors)] };

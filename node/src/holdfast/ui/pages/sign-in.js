@@ -61,7 +61,10 @@ const METHODS = [
 
 /** Return the sign-in page. It begins with the first method that has a mount with listing_visibility "unauth". */
 export async function signInPage() {
-  const mounts = await api.read("sys/internal/ui/mounts", { token: "", timeout: 5 }).then((found) => found.auth, () => ({}));
+  const mounts = await api.read("sys/internal/ui/mounts", { token: "", timeout: 5 }).then((found) => found.auth, (error) => {
+    if (error instanceof api.Redirected && error.active) location.replace(`${error.active}/ui/${location.hash}`);
+    return {};
+  });
   const noLeader = !(await api.hasLeader().catch(() => true)) &&
     notice("problem", h("p", {}, "The cluster has no leader, so nobody can sign in. An operator can find the cause:"), playbook("status"));
   const listed = (/** @type {string[]} */ types) =>

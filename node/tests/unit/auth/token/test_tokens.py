@@ -516,3 +516,17 @@ async def test_a_negative_increment_does_not_expire_a_token(dev: Any) -> None:
         assert "negative value" in answer["errors"][0]
     assert (await dev.call("POST", "auth/token/renew-self", {"increment": "-1s"}, made["client_token"]))[0] == 400
     assert await alive(dev, made["client_token"])
+
+
+@pytest.mark.parametrize("revoked", ["ann", "ANN"])
+async def test_revoking_a_user_covers_every_spelling_of_the_name(dev: Any, revoked: str) -> None:
+    tokens = {}
+    for mount, names in (("people", ("ann", "Ann", "anna")), ("People", ("ann",))):
+        await dev.done("POST", f"sys/auth/{mount}", {"type": "userpass"})
+        for name in names:
+            await dev.done("POST", f"auth/{mount}/users/{name}", {"password": "secret"})
+            login = await dev.done("POST", f"auth/{mount}/login/{name}", {"password": "secret"}, "")
+            tokens[f"{mount}/{name}"] = login["auth"]["client_token"]
+    await dev.done("POST", f"sys/leases/revoke-prefix/auth/people/login/{revoked}")
+    left = [name for name in tokens if (await dev.call("GET", "auth/token/lookup-self", token=tokens[name]))[0] == 200]
+    assert left == ["people/anna", "People/ann"]

@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The API paths of the released versions, by the data format with which they came.
+
+Whatever is not listed counts as new, so an upgrade reports a policy that reaches it (api/upgrade.py). Add the paths of a
+format here when the next format begins.
+"""
+
+from __future__ import annotations
+
+from holdfast.consensus.types import FORMAT
+from holdfast.logical.response import Operation
+
+# The keys are a format and a type of mount, which is "" for the built-in routes. Each path is followed by the first
+# letters of its operations. Paths that need no policy are left out. Format 2 could not enable any auth method.
+_RELEASED = {
+    (2, ""): """
+        sys/seal=u sys/generate-root-token/attempt=rud sys/generate-root-token/update=u sys/key-status=r sys/ha-status=r
+        sys/step-down=u sys/storage/raft/configuration=r sys/storage/raft/remove-peer=u sys/storage/raft/promote=u
+        sys/storage/raft/demote=u sys/storage/raft/tls=ru sys/storage/raft/autopilot/state=r
+        sys/storage/raft/autopilot/configuration=ru sys/storage/raft/snapshot=ru sys/storage/raft/snapshot-force=u
+        sys/storage/raft/snapshot-status=r sys/mounts/*path/tune=ru sys/mounts=r sys/mounts/*path=rud sys/auth=r
+        sys/auth/*path=rd sys/policies/acl=l sys/policies/acl/*name=rudl sys/policy=rl sys/policy/*name=rud
+        sys/capabilities=u sys/capabilities-self=u sys/capabilities-accessor=u sys/storage/raft/upgrade=ru
+    """,
+    (2, "token"): """
+        create=u create-orphan=u lookup-self=ru lookup=ru lookup-accessor=u renew-self=u renew=u renew-accessor=u
+        revoke-self=u revoke=u revoke-orphan=u revoke-accessor=u accessors=l
+    """,
+    (2, "kv"): """
+        *path=rudls config=ru data/*path=rupd delete/*path=u undelete/*path=u destroy/*path=u subkeys/*path=r
+        metadata/*path=rupdls detailed-metadata/*path=ls
+    """,
+    (2, "cubbyhole"): "*path=rudls",
+    (3, ""): """
+        sys/rotate=u sys/rotate/keyring=u sys/rotate/config=ru sys/rotate/keyring/config=ru sys/rotate/root=u
+        sys/rotate/root/init=rud sys/rotate/root/update=u sys/rotate/root/verify=rud sys/rotate/recovery/init=rud
+        sys/rotate/recovery/update=u sys/rotate/recovery/verify=rud sys/rotate/root/backup=rd
+        sys/rotate/recovery/backup=rd sys/rekey/backup=rd sys/rekey/recovery-key-backup=rd sys/auth/*path/tune=ru
+        sys/auth/*path=u sys/locked-users=r sys/locked-users/:mount_accessor/unlock/*alias_identifier=u
+        sys/wrapping/wrap=u sys/audit=r sys/audit/*path=ud sys/audit-hash/*path=u sys/config/auditing/request-headers=r
+        sys/config/auditing/request-headers/*header=rud sys/metrics=r
+    """,
+    (3, "approle"): """
+        role=l role/:role_name=rud role/:role_name/role-id=ru role/:role_name/secret-id=ul
+        role/:role_name/custom-secret-id=u role/:role_name/secret-id/lookup=u role/:role_name/secret-id/destroy=ud
+        role/:role_name/secret-id-accessor/lookup=u role/:role_name/secret-id-accessor/destroy=ud
+        role/:role_name/local-secret-ids=r role/:role_name/policies=rud role/:role_name/secret-id-bound-cidrs=rud
+        role/:role_name/bound-cidr-list=rud role/:role_name/token-bound-cidrs=rud role/:role_name/bind-secret-id=rud
+        role/:role_name/secret-id-num-uses=rud role/:role_name/secret-id-ttl=rud role/:role_name/period=rud
+        role/:role_name/token-num-uses=rud role/:role_name/token-ttl=rud role/:role_name/token-max-ttl=rud
+        tidy/secret-id=u
+    """,
+    (3, "userpass"): "users=l users/:username=rud users/:username/password=u users/:username/policies=u",
+    (4, ""): """
+        sys/remount=u sys/remount/status/:migration_id=r sys/leases/revoke-prefix/*prefix=u
+        sys/leases/revoke-force/*prefix=u sys/revoke-prefix/*prefix=u sys/revoke-force/*prefix=u sys/tools/random=u
+        sys/tools/random/:source=u sys/tools/random/:source/:urlbytes=u
+    """,
+    (4, "token"): "create/:role_name=u roles=l roles/:role_name=rud",
+    (4, "identity"): """
+        entity=u entity/id=l entity/id/:id=rud entity/name=l entity/name/*name=rud entity-alias=u entity-alias/id=l
+        entity-alias/id/:id=rud lookup/entity=u group=u group/id=l group/id/:id=rud group/name=l group/name/*name=rud
+        group-alias=u group-alias/id=l group-alias/id/:id=rud lookup/group=u
+    """,
+    (4, "jwt"): "config=ru role=l role/:name=rud",
+    (4, "oidc"): "config=ru role=l role/:name=rud",
+    (4, "kubernetes"): "config=ru role=l role/:name=rud",
+}
+_FORMATS = {
+    (kind, path, letter): number
+    for (number, kind), text in _RELEASED.items()
+    for path, letters in (word.split("=") for word in text.split())
+    for letter in letters
+}
+
+
+def first_format(kind: str, path: str, operation: Operation) -> int:
+    """Return the data format with which an operation on a route of this type of mount came."""
+    return _FORMATS.get((kind, path, operation.value[0]), FORMAT)
