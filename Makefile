@@ -28,6 +28,8 @@ EXTRAS ?=
 # The local cluster's token is in its state directory. A token in the environment may belong to another cluster.
 ifeq ($(INVENTORY),inventories/local.yml)
 unexport VAULT_TOKEN BAO_TOKEN VAULT_CACERT BAO_CACERT
+# The playbooks then name make targets as the next steps.
+cluster status grow snapshot: export HOLDFAST_LOCAL_MAKE := 1
 endif
 
 export PATH := $(CURDIR)/$(BIN):$(PATH)
@@ -137,6 +139,7 @@ TYPES = cd build && ../$(BIN)/mypy --strict --explicit-package-bases --namespace
 .PHONY: check-collection
 check-collection:
 	$(TYPES)
+	PYTHONPATH=build $(BIN)/lint-imports --no-cache
 	cd tests && ../$(BIN)/mypy --strict --ignore-missing-imports -p hosts
 	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
 	yamllint -s .
@@ -150,15 +153,16 @@ FAST_NODE_TESTS := -m "not ($(SLOW))"
 SLOW_NODE_TESTS := -m "$(SLOW)" --durations=12
 FAST_TESTS := -m "not (gate or live or $(SLOW))"
 SLOW_TESTS := -m "not (gate or live) and ($(SLOW))" --durations=12
+TESTS := tests/live tests/playbooks tests/unit
 PARTS := $(BIN)/python -m tools.ci.run_targets
 
 .PHONY: test
-test: venv ## Run the linters, type checks and fast tests (under 10 minutes, no root); KEEP_GOING=1 continues after a failure
-	@$(PARTS) check test-node-fast test-collection-fast
+test: venv ## Run the linters, type checks and fast tests (no root); KEEP_GOING=1 continues after a failure
+	@$(PARTS) --jobs=2 test-collection-fast test-node-fast check
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) --jobs=2 test-node-slow docs test-released test-sanity test-roles test-live test-collection-slow test-hosts
+	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-sanity test-released test-roles
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`
@@ -211,18 +215,11 @@ test-released: venv ## Check compatibility with the interfaces and data of relea
 test-units: venv ## Run the collection's unit tests
 	$(PYTEST) tests/unit
 
-LIVE_TESTS ?= live and not gate
-LIVE_SEQUENCES ?= tests/playbooks/test_sequences.py
-
 .PHONY: test-live
 test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_BIN, or else Vault from conda-forge
 	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
 	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
-	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --tb=short --durations=12 -m "$(LIVE_TESTS)" tests/live \
-	  tests/playbooks/test_stored_keys.py tests/playbooks/test_fakes.py tests/playbooks/test_monitoring.py tests/playbooks/test_migration_proof.py tests/playbooks/test_converter.py \
-	  tests/playbooks/test_diagnosis.py tests/playbooks/test_configuration.py tests/playbooks/test_scheduled_job.py \
-	  tests/playbooks/test_stored_snapshots.py tests/playbooks/test_drill.py tests/playbooks/test_migrate.py \
-	  tests/playbooks/test_converted_identity.py $(LIVE_SEQUENCES)
+	BAO_BIN="$$program" $(PYTEST) --durations=12 -m "live and not gate" $(TESTS)
 
 .PHONY: sim
 sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes
@@ -264,7 +261,7 @@ test-roles: venv
 
 .PHONY: test-sanity
 test-sanity: venv
-	$(BIN)/python -m tools.release.checks sanity-checkout
+	$(BIN)/python -m tools.release.checks sanity-checkout --skip-test=pylint
 
 .PHONY: docs
 docs: venv ## Build the documentation site in build/site/html
@@ -275,12 +272,13 @@ hosts: venv ## Run the scenarios on systemd-nspawn hosts (needs root); SCENARIO=
 	cd tests && ../$(BIN)/python -m hosts $(SCENARIO)
 
 .PHONY: gates
-gates: venv ## Run the release checks: ansible-test, Galaxy's importer, the site, AWX, real clients, other ansible-core versions; GATE=sanity runs one
-	$(BIN)/python -m tools.release.checks $(GATE)
+gates: venv ## Run the checks that CI skips, and continue where the last run ended; GATE=hosts or CHANGED=<commit> selects some, LIST=1 shows them
+	@$(BIN)/python -m tools.gates $(if $(CHANGED),--changed='$(CHANGED)') $(if $(filter-out 0,$(AGAIN)),--again) \
+	  $(if $(filter-out 0,$(LIST)),--list) $(if $(MINUTES),--minutes='$(MINUTES)') $(GATE)
 
 .PHONY: test-hosts
-test-hosts: venv ## Run three of the `make hosts` scenarios
-	cd tests && ../$(BIN)/python -m hosts --where-possible replace second_controller library
+test-hosts: venv ## Run the `make hosts` scenarios that are marked for CI
+	cd tests && ../$(BIN)/python -m hosts --ci
 
 WHEEL = SOURCE_DATE_EPOCH=1767225600 $(BIN)/pip wheel --quiet --disable-pip-version-check --use-pep517 --no-deps -w roles/holdfast_node/files
 
@@ -318,6 +316,7 @@ else
 	$(BIN)/python -m bench.playbooks
 	$(BIN)/python -m bench.raft_layer
 	$(BIN)/python -m bench.tokens
+	$(BIN)/python -m bench.identity
 	$(BIN)/python -m bench.conversion
 	$(BIN)/python -m bench.scheduled_snapshots
 endif

@@ -1,111 +1,91 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m bench.identity COMMIT` shows what identity adds to a KV v2 read, compared with a commit that lacks it.
+"""`python -m bench.identity [ENTITIES ...]` measures lists, reads and memory of one server with many entities.
 
-It counts the Python bytecodes of a read, which do not depend on machine load, and takes the processor time of the
-fastest round. Clients feed one server's listener directly, so the network and TLS do not dilute a difference.
+Each entity has one alias, and belongs to one of 100 teams. All teams belong to the same 500 groups.
 """
 
 from __future__ import annotations
 
-import json
-import logging
-import math
-import os
-import subprocess
+import statistics
 import sys
 import tempfile
 import time
+from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
-from typing import Any
 
-ROOT = Path(__file__).parents[1]
-READS, GROUPS, ROUNDS = 64, 10, 300
-RULE = 'path "secret/data/%s/*" { capabilities = ["read"] }'
-PLAIN, ENTITY = "without an entity", "with an entity, ten groups and a templated policy"
+from holdfast.auth.token.records import SALT_KEY, salted_id
+from holdfast.identity import records
+from holdfast.identity.records import Alias, Entity, Group
 
+from bench import snapshots
+from bench.bench import LocalCluster, certificate, memory, wait_for
 
-async def tokens(node: Any, root: str) -> dict[str, str]:
-    """Write the secrets, and return each kind of token that this version has."""
-    from holdfast.api.table import router
-    from holdfast.core.pipeline.pipeline import Pipeline
-    from holdfast.core.request import Request
-    from holdfast.logical.response import Operation
-
-    async def post(path: str, **body: Any) -> Any:
-        return await Pipeline(node.core, router()).run(Request(Operation.UPDATE, path, body, root))
-
-    for number in range(READS):
-        await post(f"secret/data/ann/{number}", data={"v": "x" * 1024})
-    await post("sys/policies/acl/plain", policy=RULE % "ann")
-    found = {PLAIN: (await post("auth/token/create", policies=["plain"])).auth["client_token"]}
-    await post("sys/auth/userpass", type="userpass")
-    await post("auth/userpass/users/ann", password="planted")  # noqa: S106
-    auth = (await post("auth/userpass/login/ann", password="planted")).auth  # noqa: S106
-    if entity := auth["entity_id"]:
-        await post(f"identity/entity/id/{entity}", name="ann")
-        for number in range(GROUPS):  # Each group has a policy of its own.
-            await post(f"sys/policies/acl/p{number}", policy=RULE % (number or "{{identity.entity.name}}"))
-            await post("identity/group", policies=[f"p{number}"], member_entity_ids=[entity])
-        found[ENTITY] = auth["client_token"]
-    return found
+TEAMS, SHARED_GROUPS, READERS = 100, 500, 1000
 
 
-async def count(node: Any, root: str, patch: Any) -> dict[str, Any]:
-    """Return the bytecodes and the microseconds of one read for each kind of token."""
-    from tests import calls
-
-    clients, executed = calls.Clients(node), 0
-    reads = {
-        kind: [calls.http_request("GET", f"secret/data/ann/{number}", token) for number in range(READS)]
-        for kind, token in (await tokens(node, root)).items()
-    }
-    patch.setattr(calls.driver, "TICK", 60.0)  # Keep periodic work out of the count.
-
-    def trace(frame: Any, event: str, _argument: Any) -> Any:
-        nonlocal executed
-        frame.f_trace_opcodes = True
-        executed += event == "opcode"
-        return trace
-
-    found = {kind: [math.inf, math.inf] for kind in reads}
-    for number in range(ROUNDS):
-        for kind, requests in reads.items():
-            executed, began, traced = 0, time.thread_time(), number >= ROUNDS - 5
-            sys.settrace(trace if traced else None)
-            await clients.ask(requests)
-            sys.settrace(None)
-            cost = executed if traced else (time.thread_time() - began) * 1e6
-            found[kind][not traced] = min(found[kind][not traced], cost / READS)
-    return found
+def identities(count: int, accessor: str, stored: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Return the storage entries of the entities and groups."""
+    teams, shared = (
+        [Group(name=f"{kind}{n}") for n in range(size)] for kind, size in (("team", TEAMS), ("all", SHARED_GROUPS))
+    )
+    entities = [
+        Entity(name=f"user{n}", aliases=[Alias(name=f"user{n}", mount_accessor=accessor)]) for n in range(count)
+    ]
+    links = [(teams[n % TEAMS].id, "entity", one.id) for n, one in enumerate(entities)]
+    links += [(group.id, "group", team.id) for group in shared for team in teams]
+    found = {key: b"1" for link in links for key in records.membership_keys(*link)} | {records.REVISION: b"1"}
+    for one in (*teams, *shared, *entities):
+        found |= records.entries(partial(salted_id, stored[SALT_KEY]), one)
+    return {records.PREFIX + key: value for key, value in found.items()}
 
 
-def report() -> None:
-    """Print the result of `count` as JSON."""
-    from tests.calls import measure
-
-    logging.disable()
-    print(json.dumps(measure(count)))
-
-
-def measured(source: Path) -> dict[str, list[float]]:
-    """Run `report` in a process that has the server from `source`."""
-    environment = {**os.environ, "PYTHONPATH": f"{source}:{ROOT / 'node'}"}
-    command = [sys.executable, "-c", "from bench.identity import report; report()"]
-    return dict(json.loads(subprocess.check_output(command, env=environment, cwd=ROOT)))
+def show(name: str, work: Callable[[int], object], times: int = 9) -> None:
+    """Print the median time of `work`, which gets the number of the attempt."""
+    seconds = []
+    for number in range(times):
+        began = time.perf_counter()
+        work(number)
+        seconds.append(time.perf_counter() - began)
+    print(f"  {name:<36} {statistics.median(seconds) * 1000:8.1f} ms", flush=True)
 
 
-def main(commit: str) -> None:
-    """Measure both versions in turn, five times each, and print the lowest figures."""
-    with tempfile.TemporaryDirectory() as folder:
-        archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit, "node/src"])
-        subprocess.run(["tar", "-xC", folder], input=archive, check=True)
-        sides = {commit: Path(folder), "checkout": ROOT}
-        runs = [{name: measured(tree / "node" / "src") for name, tree in sides.items()} for _ in range(5)]
-    for name in sides:
-        for kind in runs[0][name]:
-            bytecodes, micros = (min(run[name][kind][at] for run in runs) for at in (0, 1))
-            print(f"{name}, a token {kind}: {bytecodes:,.0f} bytecodes, {micros:.1f} µs")
+def measure(cluster: LocalCluster, count: int, snapshot: Path) -> None:
+    server = cluster.leader()
+    server.post("auth/token/roles/people", {"allowed_entity_aliases": ["*"]})
+    snapshots.extended(cluster, snapshot, partial(identities, count, server.get("sys/auth").data["token/"]["accessor"]))
+    server.request("POST", "sys/storage/raft/snapshot", snapshot.read_bytes(), timeout=300)
+    wait_for(lambda: server.get("identity/entity/name/user0").status == 200, "the entities are restored", 300)
+    server.stop()
+    server.start()
+    cluster.unseal(server)
+    cluster.leader()
+
+    def page(path: str, _: int) -> None:
+        assert len(server.request("LIST", f"identity/{path}?limit=10", timeout=300).data["keys"]) == 10
+
+    def first_request(number: int) -> None:
+        made = server.post("auth/token/create/people", {"entity_alias": f"user{number}", "policies": ["default"]})
+        assert server.get("auth/token/lookup-self", token=made.json["auth"]["client_token"]).status == 200
+
+    print(f"{count} entities")
+    show("ten names, right after a start", partial(page, "entity/name"), 1)
+    for path in ("entity/name", "entity-alias/id", "entity/id"):
+        show(f"ten of {path}", partial(page, path))
+    before = memory(server)
+    show("a token and its first request", first_request, READERS)
+    print(f"  memory: {before} MiB, and {memory(server)} MiB after requests of {READERS} entities")
+
+
+def main() -> None:
+    for count in map(int, sys.argv[1:] or ["10000", "100000"]):
+        with tempfile.TemporaryDirectory() as name:
+            cluster = LocalCluster(Path(name), tls=certificate(Path(name)))
+            try:
+                measure(cluster.build(1), count, Path(name, "snapshot"))
+            finally:
+                cluster.close()
 
 
 if __name__ == "__main__":
-    main(sys.argv[1] if len(sys.argv) == 2 else sys.exit("usage: python -m bench.identity COMMIT"))
+    main()

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A comparison of the playbooks' run times in this checkout and in a base commit.
+"""A benchmark of the playbooks' run times.
 
-Each side builds a cluster, builds it again, adds two servers, restarts all servers and removes them. The sides take
-turns at each step, with their own playbooks and ansible.cfg, and with the same Ansible and inventory. The first build
-includes building the server's archive, so pip needs its index; pip's own cache stays in use.
+It builds a cluster, builds it again, adds two servers, restarts all servers and removes them. The first build includes
+building the server's archive, so pip needs its index; pip's own cache stays in use.
+
+With --base, that commit and this checkout take turns at each step. Each side has its own playbooks and ansible.cfg, and
+both use the same Ansible and inventory.
 
 Over SSH, every host has its own connection to one sshd on loopback. A proxy adds 50 ms per round trip to SSH and to the
 servers' API, also when a joining server calls it. Raft traffic is not delayed.
 
-The raw results are saved in .state/bench/. The exit status is 1 if a step fails, but not if a target is missed.
+The raw results are saved in .state/bench/. The exit status is 1 if a step fails.
 """
 
 from __future__ import annotations
@@ -32,11 +34,10 @@ from bench import playbooks_ssh
 from bench.delay import delayed
 from bench.playbooks_cluster import ANSIBLE_PLAYBOOK, SSHD, Cluster, StepError, port
 from bench.playbooks_processes import INTERRUPTS, killing_descendants
-from bench.playbooks_report import SIDES, STEPS, Result, comparison, growth, profile
+from bench.playbooks_report import SIDES, STEPS, Result, growth, medians, profile
 
 ROOT = Path(__file__).resolve().parents[1]
 PLACE = ROOT / ".state" / "bench"
-BASE = "1c3d46d"  # Release 0.2.0, to which the targets refer.
 ROUND_TRIP_S = 0.05
 TRANSPORTS = ("local", "ssh")
 ADDED_SERVERS = 2
@@ -103,7 +104,7 @@ def measure(
 
 def run(options: argparse.Namespace, results: list[Result], file: Path) -> bool:
     """Measure, and print and save each result at once. Return whether all steps succeeded."""
-    checkouts = {side: ROOT if side == "checkout" else base_checkout(options.base) for side in options.sides}
+    checkouts = {"checkout": ROOT, **({"base": base_checkout(options.base)} if options.base else {})}
     logs, succeeded, skipped = file.with_suffix(""), True, set()
     logs.mkdir()
     for number, transport, size in itertools.product(range(1, options.rounds + 1), options.transports, options.sizes):
@@ -157,9 +158,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         "python -m bench.playbooks", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--base", default=BASE, help="a commit, or the directory of a checkout (default: %(default)s)")
+    parser.add_argument("--base", help="a commit, or the directory of a checkout, to compare with")
     parser.add_argument("--sizes", type=_sizes, default="3,9", help="servers at the first build (default: %(default)s)")
-    for name, known in (("transports", TRANSPORTS), ("steps", tuple(STEPS)), ("sides", SIDES)):
+    for name, known in (("transports", TRANSPORTS), ("steps", tuple(STEPS))):
         parser.add_argument(f"--{name}", type=_some_of(known), default=",".join(known), help="some of %(default)s")
     parser.add_argument("--rounds", type=_positive, default=1, help="repetitions (default: %(default)s)")
     parser.add_argument("--profile", action="store_true", help="print the seconds per task, and keep the logs")
@@ -177,7 +178,7 @@ def main() -> int:
     except KeyboardInterrupt:
         print("\nInterrupted. These are the results so far.")
         code = 130
-    for table in filter(None, (comparison(results), growth(results))):
+    for table in filter(None, (medians(results), growth(results))):
         print("\n".join(["", *table]))
     if results:
         print(f"\nThe raw results are in {file}")

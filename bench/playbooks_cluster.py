@@ -60,7 +60,7 @@ class Cluster:
         return self.folder / f"host{number}" if self.login else self.state
 
     def inventory(self, servers: int) -> dict[str, Any]:
-        """Return an inventory that uses only variables of release 0.2.0."""
+        """Return the inventory. A base commit gets the same one, so avoid new variables."""
         shared = {
             "ansible_python_interpreter": sys.executable,
             "holdfast_cluster_name": "bench",

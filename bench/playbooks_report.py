@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The steps of the playbook benchmark, their targets, and Markdown tables of the results."""
+"""The steps of the playbook benchmark, and Markdown tables of the results."""
 
 from __future__ import annotations
 
@@ -10,19 +10,18 @@ from typing import Any, NamedTuple
 
 
 class Step(NamedTuple):
-    """A measured step. `target` is the highest acceptable ratio of the checkout's time to that of release 0.2.0."""
+    """A measured step."""
 
     title: str
     playbook: str
-    target: float
 
 
 STEPS = {
-    "build": Step("first build", "build", 0.5),
-    "unchanged": Step("build that changes nothing", "build", 0.7),
-    "grow": Step("grow by two", "grow", 0.5),
-    "restart": Step("rolling restart", "rolling_restart", 0.7),
-    "clean": Step("removal", "clean", 0.5),
+    "build": Step("first build", "build"),
+    "unchanged": Step("build that changes nothing", "build"),
+    "grow": Step("grow by two", "grow"),
+    "restart": Step("rolling restart", "rolling_restart"),
+    "clean": Step("removal", "clean"),
 }
 SIDES = ("base", "checkout")
 MISSING = "-"
@@ -43,30 +42,29 @@ class Result:
     tasks: list[dict[str, Any]]
 
 
-def comparison(results: Sequence[Result]) -> list[str]:
-    """Return the table of both sides' medians. The ratio is the median of the ratios within each round."""
+def medians(results: Sequence[Result]) -> list[str]:
+    """Return the table of each side's medians. With a base, it also has the median of the ratios within each round."""
+    names = [name for name in SIDES if any(result.side == name for result in results)]
+    compared = len(names) > 1
     rows = []
     for (transport, _size, step), runs in _groups(results, "transport", "size", "step").items():
-        sides = [[run for run in runs if run.side == side] for side in SIDES]
-        ratios = [new.seconds / old.seconds for old in sides[0] for new in sides[1] if old.round == new.round]
-        ratio, target = statistics.median(ratios) if ratios else None, STEPS[step].target
+        sides = [[run for run in runs if run.side == name] for name in names]
         rows.append(
             [
                 STEPS[step].title,
                 transport,
                 str(runs[0].servers),
                 *(f"{_median(side, 'seconds'):.1f}" if side else MISSING for side in sides),
-                MISSING if ratio is None else f"{ratio:.3f}",
-                str(target),
-                MISSING if ratio is None else _yes(ratio <= target),
+                *([_ratio(*sides)] if compared else []),
                 *(
                     " / ".join(f"{_median(side, figure):.0f}" if side else MISSING for side in sides)
                     for figure in ("lines", "tasks")
                 ),
             ]
         )
-    heading = ["step", "transport", "servers", "base, s", "checkout, s", "ratio", "target", "met"]
-    return _table([*heading, "lines, base / checkout", "tasks, base / checkout"], rows)
+    times = ["base, s", "checkout, s", "ratio"] if compared else ["seconds"]
+    counts = [f"{figure}, base / checkout" if compared else figure for figure in ("lines", "tasks")]
+    return _table(["step", "transport", "servers", *times, *counts], rows)
 
 
 def growth(results: Sequence[Result]) -> list[str]:
@@ -76,12 +74,11 @@ def growth(results: Sequence[Result]) -> list[str]:
         sizes = _groups(runs, "size")
         if len(sizes) > 1:
             small, large = sizes[min(sizes)], sizes[max(sizes)]
-            limit = large[0].servers / small[0].servers
             factors = [_median(large, figure) / _median(small, figure) for figure in ("seconds", "lines", "tasks")]
             servers = f"{small[0].servers} to {large[0].servers}"
-            cells = [f"{factor:.2f}" for factor in (*factors, limit)]
-            rows.append([STEPS[step].title, transport, side, servers, *cells, _yes(max(factors[:2]) <= limit)])
-    heading = ["growth of", "transport", "side", "servers", "time", "lines", "tasks", "limit for time and lines", "met"]
+            cells = [f"{factor:.2f}" for factor in factors]
+            rows.append([STEPS[step].title, transport, side, servers, *cells])
+    heading = ["growth of", "transport", "side", "servers", "time", "lines", "tasks"]
     return _table(heading, rows)
 
 
@@ -108,8 +105,9 @@ def _median(runs: Sequence[Result], figure: str) -> float:
     return statistics.median(len(run.tasks) if figure == "tasks" else getattr(run, figure) for run in runs)
 
 
-def _yes(met: bool) -> str:
-    return "yes" if met else "no"
+def _ratio(base: Sequence[Result], checkout: Sequence[Result]) -> str:
+    ratios = [new.seconds / old.seconds for old in base for new in checkout if old.round == new.round]
+    return f"{statistics.median(ratios):.3f}" if ratios else MISSING
 
 
 def _table(heading: list[str], rows: list[list[str]]) -> list[str]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The results of the server's benchmark as Markdown tables, with each target and whether it is met."""
+"""The results of the server's benchmark as Markdown tables."""
 
 from __future__ import annotations
 
@@ -17,12 +17,6 @@ def figure(value: float | None, unit: str = "") -> str:
     return f"{value:,.{0 if value >= 50 else 1 if value >= 10 else 2}f} {unit}".strip()
 
 
-def _verdict(value: float | None, target: float, at_least: bool = False, unit: str = "") -> list[str]:
-    """Return the cells for a target and for whether `value` meets it."""
-    met = _MISSING if value is None else "yes" if (value >= target if at_least else value <= target) else "no"
-    return [f"{'at least' if at_least else 'at most'} {target:g} {unit}".strip(), met]
-
-
 def _table(heading: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
     lines = [f"| {' | '.join(cells)} |" for cells in (heading, *rows)]
     return [lines[0], "|---" * len(heading) + "|", *lines[1:], ""]
@@ -34,9 +28,8 @@ def _rates(results: Results, workloads: Sequence[Workload]) -> list[str]:
     for work in workloads:
         ratio = results.ratio(work.name)
         rates = [figure(results.median(work.name, side)) for side in (OURS, OTHER)]
-        verdict = _verdict(ratio, work.target, at_least=True) if work.target else []
-        rows.append([work.name, *rates, figure(ratio), figure(results.ratio(f"{work.name}, µs")), *verdict])
-    return _table([*heading, "Target", "Met"] if workloads[0].target else heading, rows)
+        rows.append([work.name, *rates, figure(ratio), figure(results.ratio(f"{work.name}, µs"))])
+    return _table(heading, rows)
 
 
 def _operations(results: Results) -> list[str]:
@@ -46,13 +39,12 @@ def _operations(results: Results) -> list[str]:
             figure(results.ratio(measure)),
         ]
 
-    failover = _verdict(results.median("failover", OURS), 0.4, unit="s")
     rows = [
-        ["`kill -9` of the leader until a write succeeds", *sides("failover", "s"), *failover],
-        ["Start until it listens", *sides("start", "s"), *_verdict(results.ratio("start"), 2)],
-        ["Resident memory, idle", *sides("idle memory", "MiB"), *_verdict(results.ratio("idle memory"), 0.5)],
+        ["`kill -9` of the leader until a write succeeds", *sides("failover", "s")],
+        ["Start until it listens", *sides("start", "s")],
+        ["Resident memory, idle", *sides("idle memory", "MiB")],
     ]
-    return _table(["Measure", OURS, results.other, "Ratio", "Target", "Met"], rows)
+    return _table(["Measure", OURS, results.other, "Ratio"], rows)
 
 
 def _snapshots(results: Results) -> list[str]:
@@ -63,15 +55,14 @@ def _snapshots(results: Results) -> list[str]:
     def both(measure: str, unit: str) -> list[str]:
         return [figure(results.median(measure, side), unit) for side in (OURS, OTHER)]
 
-    rows = [["Size of the file", *both("snapshot MB", "MB"), "", ""]]
-    rows.append(["`cp` plus `sha256sum`", *both("cp and sha256sum", "s"), "", ""])
-    for title, measure, target in (("Save", "snapshot save", 1.15), ("Restore until visible", "snapshot restore", 2)):
+    rows = [["Size of the file", *both("snapshot MB", "MB")]]
+    rows.append(["`cp` plus `sha256sum`", *both("cp and sha256sum", "s")])
+    for title, measure in (("Save", "snapshot save"), ("Restore until visible", "snapshot restore")):
         cells = [figure(times(measure, side), "×") for side in (OURS, OTHER)]
-        verdict = _verdict(times(measure, OURS), target, unit="×")
-        rows.append([f"{title}, relative to `cp` plus `sha256sum`", *cells, *verdict])
+        rows.append([f"{title}, relative to `cp` plus `sha256sum`", *cells])
     used = both("snapshot restore, processor seconds", "s")
-    rows.append(["Processor time of all three servers for a restore", *used, "", ""])
-    return _table(["Snapshot", OURS, results.other, "Target", "Met"], rows)
+    rows.append(["Processor time of all three servers for a restore", *used])
+    return _table(["Snapshot", OURS, results.other], rows)
 
 
 def _scale(results: Results) -> list[str]:

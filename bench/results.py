@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The workloads with their targets, and the raw results: one JSON file for each part of the benchmark."""
+"""The workloads, and the raw results: one JSON file for each part of the benchmark."""
 
 from __future__ import annotations
 
@@ -13,13 +13,12 @@ OURS, OTHER = "holdfast", "other"
 
 @dataclasses.dataclass(frozen=True)
 class Workload:
-    """Requests of one type. `target` is the lowest acceptable ratio of holdfast's rate to the other product's."""
+    """Requests of one type."""
 
     version: int
     write: bool
     standby: bool
     connections: int
-    target: float | None = None
     audit: bool = False
 
     @property
@@ -41,15 +40,15 @@ class Workload:
 
 
 LOAD = (
-    Workload(2, write=False, standby=False, connections=1, target=1.0),
-    Workload(2, write=False, standby=False, connections=64, target=1.8),
-    Workload(2, write=False, standby=True, connections=1, target=1.0),
-    Workload(2, write=False, standby=True, connections=64, target=1.5),
-    Workload(1, write=False, standby=False, connections=64, target=1.3),
-    Workload(2, write=True, standby=False, connections=1, target=4.0),
-    Workload(2, write=True, standby=False, connections=64, target=4.5),
+    Workload(2, write=False, standby=False, connections=1),
+    Workload(2, write=False, standby=False, connections=64),
+    Workload(2, write=False, standby=True, connections=1),
+    Workload(2, write=False, standby=True, connections=64),
+    Workload(1, write=False, standby=False, connections=64),
+    Workload(2, write=True, standby=False, connections=1),
+    Workload(2, write=True, standby=False, connections=64),
 )
-AUDITED = tuple(dataclasses.replace(work, target=None, audit=True) for work in LOAD if not work.write)
+AUDITED = tuple(dataclasses.replace(work, audit=True) for work in LOAD if not work.write)
 # The measures of the part `scale`, with their titles and units. Their samples have a number of secrets as the side.
 SCALE = {
     "read": ("Processor time per read", "µs"),

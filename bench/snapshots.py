@@ -11,7 +11,7 @@ import shutil
 import ssl
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from pathlib import Path
 
@@ -84,10 +84,21 @@ def copy_and_hash(file: Path) -> float:
 def generate(cluster: LocalCluster, path: str, count: int, file: Path) -> None:
     """Write a snapshot of `cluster` to `file`, with the readable secrets 0 to `count` - 1 under `path`.
 
-    It writes one secret through the API, and encrypts its stored entries again under each name, with the keyring that
-    the cluster's unseal keys open. OpenBao encrypts the names in KV v2, so only KV v1 works there.
+    It writes one secret through the API, and copies its stored entries under each name. OpenBao encrypts the names in
+    KV v2, so only KV v1 works there.
     """
+
+    def copies(stored: Mapping[str, bytes]) -> dict[str, bytes]:
+        return {
+            key.replace(_MODEL, str(number)): stored[key] for key in stored if _MODEL in key for number in range(count)
+        }
+
     accepted(cluster.leader(), path + _MODEL, secret(path))
+    extended(cluster, file, copies)
+
+
+def extended(cluster: LocalCluster, file: Path, more: Callable[[Mapping[str, bytes]], Mapping[str, bytes]]) -> None:
+    """Write a snapshot of `cluster` to `file`, with the entries that `more` returns for the decrypted existing ones."""
     save(cluster, file)
     decoder, stored = EntryDecoder(), {}
     reader = ArchiveReader(lambda piece: stored.update(decoder.feed(piece)))
@@ -97,18 +108,17 @@ def generate(cluster: LocalCluster, path: str, count: int, file: Path) -> None:
     keyring = Keyring.open(asyncio.run(open_root_key(seal, stored[UNSEAL_KEYS_KEY])), stored[KEYRING_KEY])
     term, cipher = keyring.active_term, keyring.ciphers[keyring.active_term]
 
-    # Each storage key maps to the key of the entry that it copies, which is itself for the existing entries.
-    models = {key: keyring.decrypt(key, value) for key, value in stored.items() if _MODEL in key}
-    sources = {key: key for key in stored}
-    sources.update((key.replace(_MODEL, str(number)), key) for key in models for number in range(count))
-    size = sum(encoded_size(key, stored[source]) for key, source in sources.items())
+    added = more({key: keyring.decrypt(key, value) for key, value in stored.items() if not key.startswith("core/")})
+    overhead = len(encrypt_value(cipher, term, "", b""))
+    stored = {key: value for key, value in stored.items() if key not in added}
+    size = sum(encoded_size(key, value) for key, value in stored.items())
+    size += sum(encoded_size(key, bytes(len(plain) + overhead)) for key, plain in added.items())
 
     def record(key: str) -> bytes:
-        plain = models.get(sources[key])
-        return encode_entry(key, stored[key] if plain is None else encrypt_value(cipher, term, key, plain))
+        return encode_entry(key, stored[key] if key in stored else encrypt_value(cipher, term, key, added[key]))
 
     writer = ArchiveWriter(dataclasses.replace(meta, size=size), 0)
-    records = map(record, sorted(sources))
+    records = map(record, sorted([*stored, *added]))
     with file.open("wb") as out:
         out.write(writer.start())
         while piece := b"".join(islice(records, 512)):

@@ -6,6 +6,7 @@ action_groups:
     - acl_policy
     - api_objects
     - audit_devices
+    - config_export
     - migration_canaries
     - migration_check
     - migration_convert
@@ -28,13 +29,54 @@ action_groups:
     - raft_unseal
     - raft_upgrade
     - snapshot_token
+# Released names are never removed. ansible-test demands a removal date for a deprecation, so each has the last possible one.
 plugin_routing:
+  filter:
+    argv:
+      deprecation:
+        removal_date: '9999-12-31'
+        warning_text: >-
+          Write the command as a list.
+          This filter keeps working in every later version, and the removal date is only a placeholder.
+    conflicts:
+      deprecation:
+        removal_date: '9999-12-31'
+        warning_text: >-
+          Run the playbook holdfast.raft.build, which checks this itself.
+          This filter keeps working in every later version, and the removal date is only a placeholder.
+    ephemeral:
+      deprecation:
+        removal_date: '9999-12-31'
+        warning_text: >-
+          Run the playbooks of this collection, which check this themselves.
+          This filter keeps working in every later version, and the removal date is only a placeholder.
+    options:
+      deprecation:
+        removal_date: '9999-12-31'
+        warning_text: >-
+          Build the options from ansible_inventory_sources.
+          This filter keeps working in every later version, and the removal date is only a placeholder.
+    survey:
+      deprecation:
+        removal_date: '9999-12-31'
+        warning_text: >-
+          Use the filter holdfast.raft.members to list the servers.
+          This filter keeps working in every later version, and the removal date is only a placeholder.
+  lookup:
+    cluster_lock:
+      deprecation:
+        removal_date: '9999-12-31'
+        warning_text: >-
+          Run the playbooks of this collection, which take the lock themselves.
+          This lookup keeps working in every later version, and the removal date is only a placeholder.
   modules:
     acl_policy:
       action_plugin: holdfast.raft.raft_info
     api_objects:
       action_plugin: holdfast.raft.raft_info
     audit_devices:
+      action_plugin: holdfast.raft.raft_info
+    config_export:
       action_plugin: holdfast.raft.raft_info
     migration_canaries:
       action_plugin: holdfast.raft.raft_info
@@ -50,6 +92,12 @@ plugin_routing:
       action_plugin: holdfast.raft.raft_info
     raft_bootstrap:
       action_plugin: holdfast.raft.raft_info
+    raft_certificate:
+      deprecation:
+        removal_date: '9999-12-31'
+        warning_text: >-
+          Use holdfast.raft.holdfast_pki.
+          This module keeps working in every later version, and the removal date is only a placeholder.
     raft_dump:
       action_plugin: holdfast.raft.raft_info
     raft_gate:

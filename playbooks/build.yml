@@ -59,23 +59,28 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Initialise the first server of a new cluster
-      holdfast.raft.raft_bootstrap:
-        url: "{{ holdfast_plan.first }}"
-        peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first]) }}"
-        secret_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
-        secret_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
-        recovery_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
-        recovery_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
-        pgp_key_files: "{{ holdfast_plan.new_cluster.pgp_key_files or omit }}"
-        share_dir: "{{ holdfast_plan.new_cluster.share_dir or omit }}"
-        allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"
-        unseal: "{{ not holdfast_plan.leave_sealed }}"
-        ha_storage: "{{ holdfast_plan.in_database and not holdfast_plan.leave_sealed }}"
-        wait_timeout: "{{ _hf_wait_timeout }}"
-      register: _hf_bootstrap
-      run_once: true
-      when: inventory_hostname not in holdfast_plan.predicted
+    - name: Initialize the cluster
+      block:
+        - name: Initialise the first server of a new cluster
+          holdfast.raft.raft_bootstrap:
+            url: "{{ holdfast_plan.first }}"
+            peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first]) }}"
+            secret_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
+            secret_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
+            recovery_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
+            recovery_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
+            pgp_key_files: "{{ holdfast_plan.new_cluster.pgp_key_files or omit }}"
+            share_dir: "{{ holdfast_plan.new_cluster.share_dir or omit }}"
+            allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"
+            unseal: "{{ not holdfast_plan.leave_sealed }}"
+            ha_storage: "{{ holdfast_plan.in_database and not holdfast_plan.leave_sealed }}"
+            wait_timeout: "{{ _hf_wait_timeout }}"
+          register: _hf_bootstrap
+          run_once: true
+          when: inventory_hostname not in holdfast_plan.predicted
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.import_tasks: tasks/fail.yml
 
     - name: Hand over to the key holders
       run_once: true
@@ -114,6 +119,9 @@
           ansible.builtin.import_tasks: tasks/join.yml
           vars:
             _hf_leader_url: "{{ _hf_bootstrap.initialized_url }}"
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.import_tasks: tasks/fail.yml
 
 - name: Restart the outdated servers, one at a time
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restarting') }}"
@@ -123,11 +131,24 @@
   serial: 1
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Wait until this server can restart without quorum loss
-      ansible.builtin.import_tasks: tasks/gate.yml
+    - name: Check the restart
+      block:
+        - name: Wait until this server can restart without quorum loss
+          ansible.builtin.import_tasks: tasks/gate.yml
+          when: inventory_hostname not in holdfast_plan.handing_over
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.include_tasks: tasks/fail.yml
+
+    - name: Let a server with the new configuration lead
+      ansible.builtin.include_tasks: tasks/hand_over.yml
+      when: inventory_hostname in holdfast_plan.handing_over
 
     - name: Restart this server
       ansible.builtin.import_tasks: tasks/restart.yml
+
+- name: Roll back a configuration with which no server can lead
+  ansible.builtin.import_playbook: steps/roll_back.yml
 
 - name: Show the new cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"

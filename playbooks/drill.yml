@@ -57,6 +57,7 @@
             shares_command: "{{ holdfast_plan.drill.shares_command }}"
             seal_key_files: "{{ holdfast_plan.drill.seal_key_files }}"
             static_seal: "{{ (holdfast_seal | default({}, true)).static | default({}, true) }}"
+            seal: "{{ holdfast_seal | default({}, true) }}"
             package: "{{ holdfast_plan.drill.package }}"
             package_checksum: "{{ holdfast_release_checksum | default('', true) }}"
             extras: "{{ holdfast_plan.drill.extras }}"

@@ -52,7 +52,9 @@
     - name: Plan and check the migration
       holdfast.raft.migration_step:
         step: plan
+        location: "{{ _hf_location }}"
       register: holdfast_plan
+      become: "{{ _hf_become }}"  # The sandbox for the trial is on this host.
       run_once: true
 
     - name: Show what moves
@@ -61,26 +63,26 @@
       when: holdfast_plan.said | length > 0
       run_once: true
 
-    - name: Look for the directories of the audit logs
-      ansible.builtin.stat:
-        path: "{{ item }}"
-        follow: true
-      loop: "{{ holdfast_plan.audit_dirs | default([]) }}"
-      register: _hf_audit_dirs
+    - name: Try the old cluster's audit devices as the server
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        audit_devices: "{{ holdfast_plan.audit_devices }}"
+      register: _hf_audit
       become: "{{ _hf_become }}"
+      when: holdfast_plan.audit_devices | default({}) | length > 0
 
-    - name: Refuse audit devices that could not write
+    - name: Refuse the move, with all reasons
       ansible.builtin.fail:
-        msg: >-
-          The old cluster writes an audit log in {{ item }}, which this host lacks. Nothing was changed. Create it, and let the server
-          write there
-      loop: "{{ _hf_audit_dirs.results | default([]) | rejectattr('stat.exists') | map(attribute='item') | list }}"
+        msg: "{{ _hf_reasons | join('. ') }}. Nothing was changed"
+      when: _hf_reasons | length > 0
+      vars:
+        _hf_reasons: "{{ [holdfast_plan.refusal | default(''), _hf_audit.audit_errors | default([])] | flatten | select | list }}"
 
 - name: Start the servers that an interrupted run needs
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Save the old cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moving') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -90,13 +92,15 @@
     - name: Create the canaries, and save a snapshot and an inventory
       holdfast.raft.migration_step:
         step: save
+        location: "{{ _hf_location }}"
       register: holdfast_plan
+      become: "{{ _hf_become }}"
 
 - name: Stop the old cluster
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Fill the new cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moving') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -112,7 +116,7 @@
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Prove the move
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moving') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -148,11 +152,27 @@
         msg: "{{ holdfast_plan.said }}"
       when: holdfast_plan.said | length > 0
 
+- name: Choose the cluster that serves
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Choose the new servers that must join or stop
+      holdfast.raft.migration_step:
+        step: settle
+      register: holdfast_plan
+
+- name: Join the servers that lack the data
+  ansible.builtin.import_playbook: steps/rejoin.yml
+
 - name: Stop the new cluster, if the run goes back
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
-- name: Choose the cluster that serves
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+- name: Release the old cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='returning') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -186,8 +206,10 @@
       when: holdfast_plan.said | length > 0
 
     - name: Fail if the run had to go back
-      ansible.builtin.fail:
-        msg: "{{ holdfast_plan.fault }}"
+      ansible.builtin.include_tasks: tasks/fail.yml
+      run_once: false
+      vars:
+        _hf_error: "{{ holdfast_plan.fault }}"
       when: holdfast_plan.fault is defined
 
 - name: Check the new cluster

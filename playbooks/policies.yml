@@ -16,6 +16,12 @@
       register: holdfast_plan
       run_once: true
 
+    - name: Warn if the policies would reach a mount of your own
+      holdfast.raft.snapshot_token:
+        namespace: ""
+        state: checked
+      run_once: true
+
     - name: Write the policies through the API
       holdfast.raft.acl_policy:
         namespace: ""

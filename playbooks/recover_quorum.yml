@@ -145,34 +145,52 @@
       holdfast.raft.raft_data:
         location: "{{ _hf_location }}"
         state: started
-      register: _hf_started
       become: "{{ _hf_become }}"
       when: holdfast_plan.service | length > 0
 
-    - name: Unseal the servers that have data
-      holdfast.raft.raft_unseal:
-        url: "{{ holdfast_plan.asked }}"
-        recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
-        ignore: [uninitialized]
-        wait_timeout: "{{ _hf_wait_timeout }}"
-      run_once: true
-      when: not holdfast_plan.leave_sealed
+    - name: Bring the servers into service
+      block:
+        - name: Unseal the servers that have data
+          holdfast.raft.raft_unseal:
+            url: "{{ holdfast_plan.asked }}"
+            recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
+            ignore: [uninitialized]
+            wait_timeout: "{{ _hf_wait_timeout }}"
+          run_once: true
+          when: not holdfast_plan.leave_sealed
 
-    - name: Compare the membership with the plan
-      holdfast.raft.cluster_plan: &verify
-        playbook: recover_quorum
-        step: verify
-      register: holdfast_plan
-      run_once: true
+        # A server that was wiped generates its node ID while it starts.
+        - name: Read the node IDs of the running servers
+          holdfast.raft.raft_data: &read
+            location: "{{ _hf_location }}"
+          register: _hf_started
+          become: "{{ _hf_become }}"
+          when: holdfast_plan.service | length > 0
 
-    - name: Join the other servers
-      ansible.builtin.import_tasks: tasks/join.yml
-      vars:
-        _hf_leader_url: "{{ holdfast_plan.first }}"
+        - name: Compare the membership with the plan
+          holdfast.raft.cluster_plan:
+            playbook: recover_quorum
+            step: verify
+          register: holdfast_plan
+          run_once: true
 
-    - name: Check that every server is a member
-      holdfast.raft.cluster_plan: *verify
-      run_once: true
+        - name: Join the other servers
+          ansible.builtin.import_tasks: tasks/join.yml
+          vars:
+            _hf_leader_url: "{{ holdfast_plan.first }}"
+
+        - name: Connect to the members' addresses
+          holdfast.raft.raft_data: *read
+          register: _hf_started
+          become: "{{ _hf_become }}"
+
+        - name: Check that every server is a member
+          holdfast.raft.cluster_plan:
+            step: end
+          run_once: true
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.import_tasks: tasks/fail.yml
 
 - name: Save a snapshot of the recovered cluster
   ansible.builtin.import_playbook: snapshot.yml

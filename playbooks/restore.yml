@@ -78,10 +78,23 @@
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
         shares_file: "{{ holdfast_plan.other_shares }}"
         seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
+        # As a string, it is masked as a whole. Ansible would mask each value of a list, even in the messages.
+        audit_devices: "{{ omit if holdfast_plan.service else holdfast_audit | default([], true) | to_json }}"
+        cluster_shares_file: "{{ holdfast_plan.api.shares_file or omit }}"
         key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
         wait_timeout: "{{ _hf_restore_timeout }}"
       register: _hf_restored
+      failed_when: _hf_restored is failed and _hf_restored is not changed  # The tasks below report a failure after the upload.
       when: not holdfast_plan.in_database
+
+    - name: Fail, unless there are new keys to store first
+      ansible.builtin.include_tasks: tasks/fail.yml
+      run_once: false
+      vars:
+        _hf_error: "{{ _hf_restored.msg }}"
+      when:
+        - _hf_restored.msg is defined
+        - _hf_restored.opened is undefined
 
     - name: Restore both tables of the database
       holdfast.raft.raft_dump:
@@ -118,10 +131,34 @@
         - holdfast_plan.other_shares | length > 0
         - not ansible_check_mode
 
+    - name: Plan the repair of followers that were left behind, or fail
+      ansible.builtin.include_tasks: tasks/restore/plan_repair.yml  # If imported, its skipped result would replace the plan.
+      run_once: false
+      when: _hf_restored.opened is defined
+
+- name: Repair the followers that were left behind
+  ansible.builtin.import_playbook: steps/rejoin.yml
+
+- name: Check the restored cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
     - name: Show what the conversion has moved
       ansible.builtin.debug:
         msg: "{{ _hf_restored.conversion }}"
       when: _hf_restored.conversion | default([]) | length > 0
+
+    - name: Warn that another product's settings were not compared
+      ansible.builtin.debug:
+        msg: >-
+          WARNING: the snapshot is from another product, and restore does not compare its settings with the original. Settings can be
+          dropped or read differently without a message, such as a limit on a login or the schedule of a password rotation. If the old
+          cluster still runs, use the playbook holdfast.raft.migrate instead, which checks this first
+      when: _hf_restored.other_product | default(false)
 
     - name: Find a token that the restored cluster accepts
       holdfast.raft.cluster_plan: *plan

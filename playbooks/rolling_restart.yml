@@ -19,20 +19,30 @@
   serial: 1
   vars_files: [vars/plan.yml]
   tasks:
-    # A restart could hide the reason why an unmanaged server has failed.
-    - name: Check that this server has not failed since the plan was made
-      holdfast.raft.raft_gate:
-        members: "{{ holdfast_plan.url_of }}"
-        node_id: "{{ _hf_me.node_id }}"
-        state: serving
-        leave_sealed: "{{ _hf_leave_sealed }}"
-        wait_timeout: "{{ _hf_wait_timeout }}"
-      when:
-        - holdfast_plan.service | length > 0
-        - not ansible_check_mode
+    - name: Check the restart
+      block:
+        # A restart could hide the reason why an unmanaged server has failed.
+        - name: Check that this server has not failed since the plan was made
+          holdfast.raft.raft_gate:
+            members: "{{ holdfast_plan.url_of }}"
+            node_id: "{{ _hf_me.node_id }}"
+            state: serving
+            leave_sealed: "{{ _hf_leave_sealed }}"
+            wait_timeout: "{{ _hf_wait_timeout }}"
+          when:
+            - holdfast_plan.service | length > 0
+            - not ansible_check_mode
 
-    - name: Run the restart check, and move leadership away
-      ansible.builtin.import_tasks: tasks/yield.yml
+        - name: Run the restart check, and move leadership away
+          ansible.builtin.import_tasks: tasks/yield.yml
+          when: inventory_hostname not in holdfast_plan.handing_over
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.include_tasks: tasks/fail.yml
+
+    - name: Let a server with the new configuration lead
+      ansible.builtin.include_tasks: tasks/hand_over.yml
+      when: inventory_hostname in holdfast_plan.handing_over
 
     - name: Run the tasks of holdfast_before_host
       ansible.builtin.include_tasks: "{{ holdfast_before_host | holdfast.raft.absolute }}"
@@ -52,6 +62,9 @@
       ansible.builtin.include_tasks: "{{ holdfast_after_host | holdfast.raft.absolute }}"
       vars: *theirs
       when: holdfast_after_host | default('', true) | length > 0
+
+- name: Roll back a configuration with which no server can lead
+  ansible.builtin.import_playbook: steps/roll_back.yml
 
 - name: Show the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"

@@ -19,15 +19,25 @@
       register: holdfast_plan
       run_once: true
 
-    - name: Unseal the servers through the API
-      holdfast.raft.raft_unseal:
-        url: "{{ holdfast_plan.here }}"
-        recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
-        ignore: "{{ ['uninitialized'] if _hf_partial else [] }}"
-        partial: "{{ _hf_partial }}"
-        wait_timeout: "{{ _hf_wait_timeout }}"
-      register: _hf_unsealed
-      run_once: true
+    - name: Bring the servers into service
+      block:
+        - name: Unseal the servers through the API
+          holdfast.raft.raft_unseal:
+            url: "{{ holdfast_plan.here }}"
+            recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
+            ignore: "{{ ['uninitialized'] if _hf_partial else [] }}"
+            partial: "{{ _hf_partial }}"
+            wait_timeout: "{{ _hf_wait_timeout }}"
+          register: _hf_unsealed
+          run_once: true
+
+        - name: Wait until a server is active
+          holdfast.raft.cluster_plan:
+            step: end
+          run_once: true
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.import_tasks: tasks/fail.yml
 
     - name: Show the unseal progress
       ansible.builtin.debug:

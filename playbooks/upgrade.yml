@@ -46,7 +46,40 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
+    - name: Ask which policies a finished upgrade would widen
+      holdfast.raft.raft_upgrade:
+        accept_policies: "{{ _hf_accept_policies }}"
+      check_mode: true
+      register: _hf_unfinished
+      changed_when: false
+      failed_when: false  # The token need not be allowed to finish an upgrade.
+      when: not _hf_finish_upgrade
+      run_once: true
+
+    - name: Say that the policies were not checked
+      ansible.builtin.debug:
+        msg: "the policies that would gain rights were not checked: {{ _hf_unfinished.msg }}"
+      when: _hf_unfinished.msg is defined
+      run_once: true
+
     - name: Enable the data format of the new version
       holdfast.raft.raft_upgrade:
+        accept_policies: "{{ _hf_accept_policies }}"
+      register: _hf_finished
       when: _hf_finish_upgrade
+      run_once: true
+
+    - name: Show the policies that gain rights
+      ansible.builtin.debug:
+        msg: "{{ _hf_finished.report | default(_hf_unfinished.report) }}"
+      when: _hf_finished.report is defined or _hf_unfinished.report is defined
+      run_once: true
+
+    - name: Report that the upgrade is finished
+      ansible.builtin.debug:
+        msg: the upgrade is finished, and the cluster writes data format {{ _hf_finished.format }}
+      when:
+        - _hf_finished.format | default(0) > 0
+        - _hf_finished.waiting_for | default([]) | length == 0
+        - not ansible_check_mode
       run_once: true

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Markers that keep a test out of `make test`. They are registered here because ansible-test does not read pytest.ini."""
+"""Markers that decide where a test runs. They are registered here because ansible-test does not read pytest.ini."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ MARKERS = (
     "postgres: needs PostgreSQL; set for every test that uses the fixture `postgres`",
     "live: needs OpenBao or Vault; set for every test in tests/live",
     "gate: takes minutes, and runs only in `make gates`",
+    "promise(text): the real test that CI runs for one of the promises about recovery",
 )
 
 

@@ -3,6 +3,7 @@
 
 It uses BAO_BIN if that is set. Otherwise it installs Vault from conda-forge once, with micromamba or conda. With the argument `older`, it
 prints an earlier release for upgrade tests: BAO_BIN_OLDER, or an older Vault if BAO_BIN is also unset.
+With `vault`, it prints Vault in any case.
 
 If no binary is available, it prints only the reason, on standard error.
 """
@@ -91,6 +92,6 @@ def release(program: str, place: pathlib.Path) -> pathlib.Path:
 
 if __name__ == "__main__":
     older = "older" in sys.argv[1:]
-    path = program(older)
+    path = vault() if "vault" in sys.argv[1:] else program(older)
     none = NONE_OLDER if older and os.environ.get("BAO_BIN") else NONE
     print(path or none, file=sys.stdout if path else sys.stderr)

@@ -5,6 +5,7 @@
     namespace: ""
     objects: "{{ holdfast_config | default([], true) }}"
     prune: "{{ holdfast_config_prune | default([], true) | holdfast.raft.names }}"
+    resend: "{{ holdfast_config_resend_only | default([], true) | holdfast.raft.names }}"
     resend_write_only: "{{ holdfast_config_resend | default('') | holdfast.raft.flag(false) }}"
     allow_unmount: "{{ holdfast_confirm | default('', true) | string == holdfast_plan.name }}"
     wait_timeout: "{{ _hf_wait_timeout }}"

@@ -18,5 +18,10 @@
         rolespec_validate: false
       when: _holdfast_node_seen.storage | default('') | length > 0
 
-    - name: Bring it back into service after the reinstallation
-      ansible.builtin.include_tasks: serve.yml
+    - name: Try again after the reinstallation
+      block:
+        - name: Bring it back into service after the reinstallation
+          ansible.builtin.include_tasks: serve.yml
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.include_tasks: fail.yml

@@ -32,5 +32,6 @@
           ansible.builtin.include_tasks: serve.yml
       always:
         - name: Fail with the original error
-          ansible.builtin.fail:
-            msg: "{{ _hf_reason }}"
+          ansible.builtin.include_tasks: fail.yml
+          vars:
+            _hf_error: "{{ _hf_reason }}"

@@ -7,5 +7,10 @@
     state: restarted
   become: "{{ _hf_become }}"
 
-- name: Bring it back into service
-  ansible.builtin.include_tasks: serve.yml
+- name: Bring it back into service, or fail
+  block:
+    - name: Bring it back into service
+      ansible.builtin.include_tasks: serve.yml
+  rescue:
+    - name: Fail with the errors in the logs
+      ansible.builtin.include_tasks: fail.yml

@@ -10,6 +10,7 @@
     schedule: "{{ holdfast_snapshot_schedule if holdfast_plan.schedule == 'present' else omit }}"
     state: "{{ holdfast_plan.schedule }}"
     snapshot_now: "{{ _hf_snapshot_now | default(false) }}"
+    replaces: "{{ holdfast_plan.empty_cluster_id | default('') }}"
   become: "{{ _hf_become }}"
   register: _hf_job
   when: holdfast_plan.schedule | length > 0

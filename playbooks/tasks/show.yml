@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-- name: Read the state of the cluster
-  holdfast.raft.cluster_plan:
-    step: show
-  register: _hf_shown
-  run_once: true
+- name: Confirm that the cluster serves requests
+  block:
+    - name: Read the state of the cluster
+      holdfast.raft.cluster_plan:
+        step: show
+      register: _hf_shown
+      run_once: true
+  rescue:
+    - name: Fail with the errors in the logs
+      ansible.builtin.import_tasks: fail.yml
 
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:

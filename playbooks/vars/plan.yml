@@ -24,6 +24,7 @@ _hf_allow_ephemeral: "{{ holdfast_allow_ephemeral | default('') | holdfast.raft.
 _hf_partial: "{{ holdfast_partial | default('') | holdfast.raft.flag(false) }}"
 _hf_take_over: "{{ holdfast_take_over | default('') | holdfast.raft.flag(false) }}"
 _hf_finish_upgrade: "{{ holdfast_finish_upgrade | default('') | holdfast.raft.flag(false) }}"
+_hf_accept_policies: "{{ holdfast_accept_policies | default([], true) | holdfast.raft.names }}"
 _hf_restore_timeout: "{{ holdfast_restore_timeout | default(600, true) | int }}"
 _hf_rotates_certificates: "{{ holdfast_rotate | default('certificates', true) == 'certificates' }}"
 # The controller's connection to the database, for dumps. The default is the connection that the servers use.

@@ -16,14 +16,14 @@ author:
 description:
   - Shows one line for each play, the output of M(ansible.builtin.debug) tasks, warnings and failures. The text of an error is shown once,
     even if several hosts or tasks report it.
-  - Names the running task when a run has been silent for a while.
+  - Names a task that has been running for a while. A play whose tasks are all skipped is not shown.
   - With C(--check), it names the tasks that would change something. With C(--diff), it shows the differences.
   - The C(make) targets in a checkout use this callback unless C(VERBOSE=1) is set.
 requirements:
   - Set as C(stdout_callback), or in the environment as C(ANSIBLE_STDOUT_CALLBACK=holdfast.raft.brief).
 options:
   progress_seconds:
-    description: Seconds without output after which the running task is named. Reminders for the same task take twice as long. With V(0),
+    description: Seconds that a task may run without output before it is named. Reminders for the same task take twice as long. With V(0),
       there are none.
     type: float
     default: 15
@@ -35,6 +35,7 @@ options:
         key: progress_seconds
 """
 
+import sys
 import threading
 import time
 import typing as t
@@ -42,6 +43,7 @@ import typing as t
 from ansible.plugins.callback import CallbackBase
 
 POLL_INTERVAL_S = 0.2
+SKIPPING_S = 2.0  # A task that takes longer is not being skipped.
 PROBLEM = "problem: "  # begins a line of the summary, whose text the final error of `status` repeats
 
 
@@ -54,7 +56,9 @@ class CallbackModule(CallbackBase):
 
     def __init__(self) -> None:
         super().__init__()
-        self._unannounced_play: t.Any = None
+        self._play: t.Any = None  # until its first task starts
+        self._heading = ""  # of a play that has not done anything yet
+        self._output = threading.RLock()
         self._running: tuple[str, float] | None = None  # the task's name and start time
         self._last_output = time.monotonic()
         self._errors: set[str] = set()
@@ -66,21 +70,19 @@ class CallbackModule(CallbackBase):
         """Start the thread that reports progress. Ansible calls no callback while a task runs."""
         self._ended.set()
         self._ended = threading.Event()
-        if (seconds := self.get_option("progress_seconds")) > 0:
-            threading.Thread(target=self._report_progress, args=(seconds, self._ended), daemon=True).start()
+        threading.Thread(target=self._report_progress, args=(self.get_option("progress_seconds"), self._ended), daemon=True).start()
 
     def v2_playbook_on_stats(self, stats: t.Any) -> None:
         self._ended.set()
 
     def v2_playbook_on_play_start(self, play: t.Any) -> None:
-        """Remember the play. Its name is printed with the first task, so that plays without hosts print nothing."""
-        self._unannounced_play, self._running = play, None
+        """Remember the play. Its name is printed once a task does some work, so that a play with nothing to do prints nothing."""
+        self._play, self._heading, self._running = play, "", None
 
     def v2_runner_on_start(self, host: t.Any, task: t.Any) -> None:
-        """Announce the play, with the host if it runs on one at a time, and note the task for the progress lines."""
-        if play := self._unannounced_play:
-            self._unannounced_play = None
-            self._print(f"- {play.get_name().strip()}{f': {host.get_name()}' if play.serial in (1, [1]) else ''}", "green")
+        """Note the play's heading, with the host if it runs on one at a time, and the task for the progress lines."""
+        if play := self._play:
+            self._play, self._heading = None, f"- {play.get_name().strip()}{f': {host.get_name()}' if play.serial in (1, [1]) else ''}"
         name = _name(task)
         if _is_action(task, "pause"):  # It may be waiting at a prompt.
             self._running = None
@@ -88,6 +90,7 @@ class CallbackModule(CallbackBase):
             self._running = (name, time.monotonic())
 
     def v2_runner_on_ok(self, result: t.Any) -> None:
+        self._announce()
         self._handle_warnings(result._result)
         if _is_action(result._task, "debug"):
             for item in _items(result):
@@ -124,7 +127,9 @@ class CallbackModule(CallbackBase):
         """Print the host and the task, and each error that has not been printed yet."""
         failed = [item for item in _items(result) if item.get("failed") or item.get("unreachable")] or [result._result]
         errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
+        begun = [known.rstrip(".") + ". " for known in self._errors]  # A later task may add the errors in the servers' logs.
         self._errors.update(errors)
+        errors = [next((text[len(known) :] for known in begun if text.startswith(known)), text) for text in errors]
         heading = f"{result._host.get_name()}: {_name(result._task)}: {what}"
         if not errors:
             self._print(f"{heading}, with the same error", "red")
@@ -134,17 +139,29 @@ class CallbackModule(CallbackBase):
             self._print("\n".join([heading, *errors]), "red")
 
     def _report_progress(self, seconds: float, ended: threading.Event) -> None:
-        """Name the running task whenever nothing has been printed for `seconds`, until `ended` is set."""
+        """Name a task whenever it has run for `seconds` without output, until `ended` is set."""
         reported = None
         while not ended.wait(POLL_INTERVAL_S):
             running, now = self._running, time.monotonic()
-            if running and now - self._last_output >= (2 * seconds if running == reported else seconds):
+            if running and now - running[1] >= SKIPPING_S:
+                self._announce()
+            if running and seconds > 0 and now - max(self._last_output, running[1]) >= (2 * seconds if running == reported else seconds):
                 reported = running
                 self._print(f"  running: {running[0]} ({now - running[1]:.0f} s)")
 
     def _print(self, text: str, color: str | None = None) -> None:
-        self._last_output = time.monotonic()
-        self._display.display(text, color=color)
+        with self._output:
+            self._announce()
+            self._last_output = time.monotonic()
+            self._display.display(text, color=color)
+            sys.stdout.flush()  # Ansible does not flush, so a log or a pipe would get the line much later.
+
+    def _announce(self) -> None:
+        """Print the name of the play, unless that has happened."""
+        with self._output:
+            heading, self._heading = self._heading, ""
+            if heading:
+                self._print(heading, "green")
 
 
 def _name(task: t.Any) -> str:

@@ -4,6 +4,10 @@ DOCUMENTATION:
   name: conflicts
   short_description: Find servers in an inventory whose IDs, addresses or directories conflict
   version_added: 0.1.0
+  deprecated:
+    removed_at_date: '9999-12-31'
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    alternative: Run the playbook C(holdfast.raft.build), which checks this itself.
   author:
     - The holdfast developers (@holdfast)
   description:

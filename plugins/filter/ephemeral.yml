@@ -4,11 +4,14 @@ DOCUMENTATION:
   name: ephemeral
   version_added: 0.1.0
   short_description: Explain why a path on the controller would be lost after an AWX job
+  deprecated:
+    removed_at_date: '9999-12-31'
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    alternative: Run the playbooks of this collection, which check this themselves.
   author:
     - The holdfast developers (@holdfast)
   description:
     - AWX runs each job in a container and discards it afterwards. Files that must persist belong on a path that is mounted into it.
-    - Intended for the playbooks of this collection.
   options:
     _input:
       description: The path.

@@ -4,6 +4,10 @@ DOCUMENTATION:
   name: options
   short_description: Build the command-line options that point another playbook at the same cluster
   version_added: 0.1.0
+  deprecated:
+    removed_at_date: '9999-12-31'
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    alternative: Build the options from C(ansible_inventory_sources).
   author:
     - The holdfast developers (@holdfast)
   description:

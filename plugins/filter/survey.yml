@@ -4,6 +4,10 @@ DOCUMENTATION:
   name: survey
   short_description: Describe all servers of an inventory for raft_preflight
   version_added: 0.1.0
+  deprecated:
+    removed_at_date: '9999-12-31'
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    alternative: Use the filter P(holdfast.raft.members#filter) to list the servers.
   author:
     - The holdfast developers (@holdfast)
   description: Returns the result of the filter P(holdfast.raft.members#filter) for each host. For hosts that take part in the run, it

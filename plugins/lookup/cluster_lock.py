@@ -10,6 +10,10 @@ DOCUMENTATION = r"""
 name: cluster_lock
 short_description: Wait until no other playbook changes a cluster
 version_added: 0.1.0
+deprecated:
+  removed_at_date: '9999-12-31'
+  why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+  alternative: Run the playbooks of this collection, which take the lock themselves.
 author:
   - The holdfast developers (@holdfast)
 description:

@@ -7,6 +7,8 @@
 from __future__ import annotations
 
 import dataclasses
+import hashlib
+import json
 import os
 import re
 import typing as t
@@ -19,17 +21,32 @@ SPEC = {
     "path": {"type": "str"},
     "description": {"type": "str"},
     "options": {"type": "dict", "no_log": True},
+    "declare": {"type": "bool", "default": True},
 }
+Table = t.Mapping[str, t.Mapping[str, t.Any]]  # The response of sys/audit. Its paths end with a slash.
+# OpenBao's types of devices, each with the option that it requires.
+OPENBAO_TYPES = {"file": "file_path", "http": "uri", "socket": "address", "syslog": ""}
+_BOOLEAN = ("1|0|t|f|T|F|true|false|True|False|TRUE|FALSE", "true or false")
+# The values that OpenBao accepts, as a pattern and in words.
+_VALUES = {
+    **dict.fromkeys(("elide_list_responses", "hmac_accessor", "log_raw"), _BOOLEAN),
+    "format": ("json", "json"),
+    "mode": ("0*[0-7]{1,4}", "an octal number, such as '0640'"),
+    "write_timeout": (r"\d*|\d+d|([\d.]+(ns|us|µs|ms|s|m|h))+", "a duration, such as 2s"),
+}
+# The options whose values are no secrets.
+PUBLIC = (*_VALUES, "address", "facility", "file_path", "path", "prefix", "skip_test", "socket_type", "tag")
 
 
 @dataclasses.dataclass(frozen=True)
 class Device:
-    """An audit device. `options` may contain secrets."""
+    """An audit device. `options` may contain secrets. Without `declare`, no configuration has a block for it."""
 
     type: str
     path: str
     description: str
     options: dict[str, str]
+    declare: bool = True
 
     @classmethod
     def of(cls, given: t.Any) -> Device:
@@ -50,13 +67,25 @@ class Device:
             )
         texts = {str(name): str(value).lower() if isinstance(value, bool) else str(value) for name, value in options.items()}
         path = str(given.get("path") or kind).strip("/")
-        return cls(kind, path, str(given.get("description") or ""), texts)
+        if not isinstance(given.get("declare", True), bool):
+            raise RaftError(f"declare must be true or false in the audit device {kind}")
+        return cls(kind, path, str(given.get("description") or ""), texts, given.get("declare", True))
+
+    @classmethod
+    def listed(cls, path: str, known: t.Mapping[str, t.Any]) -> Device:
+        """Return the device that sys/audit lists at `path`."""
+        return cls(known["type"], path.strip("/"), known.get("description") or "", dict(known.get("options") or {}))
+
+    @property
+    def file(self) -> str:
+        """Return the path that the device opens, or "" if it opens none."""
+        path = self.options.get("file_path", self.options.get("path", ""))
+        return path if self.type == "file" and path.lower() not in ("stdout", "discard") else ""
 
     @property
     def directory(self) -> str:
         """Return the directory of the device's log file, or "" if it does not write to a regular file."""
-        path = self.options.get("file_path", "")
-        return os.path.dirname(path) if path.startswith("/") and not path.startswith("/dev/") else ""
+        return os.path.dirname(self.file) if self.file.startswith("/") and not self.file.startswith("/dev/") else ""
 
     def request(self) -> dict[str, t.Any]:
         """Return the body of the request that enables the device."""
@@ -66,6 +95,15 @@ class Device:
         """Return whether `known`, a device from sys/audit, has this device's type and all of its options."""
         there = {str(name): str(value) for name, value in (known.get("options") or {}).items()}
         return known.get("type") == self.type and self.options.items() <= there.items()
+
+    def is_same(self, known: t.Mapping[str, t.Any]) -> bool:
+        """Return whether this device's block describes `known`, a device from sys/audit, in every detail."""
+        return Device.listed(self.path, known).request() == self.request() and not known.get("local")
+
+    def overlapping(self, paths: t.Iterable[str]) -> str:
+        """Return the first of `paths` that is above or below this device's path, or "". Each ends with a slash."""
+        own = f"{self.path}/"
+        return next((path for path in paths if path != own and (path.startswith(own) or own.startswith(path))), "")
 
 
 def devices_in(given: t.Any) -> list[Device]:
@@ -85,21 +123,82 @@ def devices_in(given: t.Any) -> list[Device]:
     return found
 
 
-def check_unchanged(wanted: t.Sequence[Device], enabled: t.Mapping[str, t.Any], exactly: bool = False) -> None:
-    """Refuse a change to an audit device that is enabled. `enabled` is the response of sys/audit.
+def masked(table: Table) -> dict[str, dict[str, t.Any]]:
+    """Return devices from sys/audit with a hash in place of each value that may be a secret. They can still be compared."""
+    found = {}
+    for path, known in table.items():
+        device = Device.listed(path, known)
+        options = {name: value if name in PUBLIC else hashlib.sha256(value.encode()).hexdigest() for name, value in device.options.items()}
+        found[path] = {**device.request(), "options": options, "local": bool(known.get("local"))}
+    return found
 
-    With `exactly`, the description and the set of options count too. OpenBao cannot become the leader while its configuration differs
-    from the stored device in any of them.
-    """
+
+def entry(path: str, known: t.Mapping[str, t.Any], declare: bool = True) -> str:
+    """Return the entry of holdfast_audit for a device from sys/audit, without the values that may be secrets."""
+    device = Device.listed(path, known)
+    options = ", ".join(f"{name}: {value!r}" if name in PUBLIC else f"{name}: …" for name, value in sorted(device.options.items()))
+    parts = [f"type: {device.type}", f"path: {device.path}"]
+    parts += [f"description: {device.description!r}"] if device.description else []
+    parts += [f"options: {{{options}}}", *([] if declare else ["declare: false"])]
+    return f"{{{', '.join(parts)}}}"
+
+
+def check_unchanged(wanted: t.Sequence[Device], enabled: Table) -> None:
+    """Refuse a change to an audit device that was enabled through the API."""
     for device in wanted:
         known = enabled.get(f"{device.path}/")
-        if known is None:
-            continue
-        identical = device.description == (known.get("description") or "") and set(device.options) == set(known.get("options") or {})
-        if not device.is_like(known) or (exactly and not identical):
-            way = "Give the new one another path" if exactly else "Disable it first, or give the new one another path"
+        if known is not None and not device.is_like(known):
             raise RaftError(
-                f"there is an audit device {device.path}/ with another type or other options{' or description' * exactly}, "
-                "and an enabled device cannot "
-                f"be changed. {way}. Nothing was changed"
+                f"there is an audit device {device.path}/ with another type or other options, and an enabled device cannot be changed. "
+                "Disable it first, or give the new one another path. Nothing was changed"
             )
+
+
+def openbao_error(device: Device) -> str:
+    """Return why OpenBao cannot set up a device, or "". It finds that out only when it becomes the leader."""
+    name, options = f"the audit device {device.path}/", device.options
+    if not device.path:
+        return f"the path of the audit device {device.type} must have more than slashes"
+    if device.type not in OPENBAO_TYPES:
+        return f"{name} must have one of the types {', '.join(OPENBAO_TYPES)}"
+    required = OPENBAO_TYPES[device.type]
+    if required and not options.get(required, device.file):
+        return f"{name} needs the option {required}"
+    ignored = {"mode": device.type != "file", "write_timeout": device.type != "socket"}
+    for option, (pattern, words) in _VALUES.items():
+        if option in options and not ignored.get(option) and not re.fullmatch(pattern, options[option]):
+            return f"the option {option} of {name} must be {words}"
+    if device.type == "http" and not _are_headers(options.get("headers", "{}")):
+        return f'the option headers of {name} must be JSON with a list for each header, such as {{"X-Name": ["value"]}}'
+    return ""
+
+
+def _are_headers(text: str) -> bool:
+    try:
+        return all(isinstance(values, list) and all(isinstance(value, str) for value in values) for values in json.loads(text).values())
+    except (ValueError, AttributeError):
+        return False
+
+
+def clash(device: Device, enabled: Table, declared: t.Collection[str]) -> str:
+    """Return why OpenBao cannot become the leader with the block of `device` and the stored devices `enabled`, or "".
+
+    `declared` has the paths of those that came from a block. The others were enabled through the API.
+    """
+    path = f"{device.path}/"
+    if other := device.overlapping(enabled):
+        return (
+            f"the path of the audit device {path} overlaps with that of the enabled device {other}. Give it another path in holdfast_audit"
+        )
+    known = enabled.get(path)
+    if known is None or (path in declared and device.is_same(known)):
+        return ""
+    if path in declared:
+        return (
+            f"there is an audit device {path} with another type or other options or description, and an enabled device cannot be "
+            f"changed. Give the new one another path in holdfast_audit, or keep the entry {entry(path, known)}"
+        )
+    return (
+        f"the audit device {path} was enabled through the API, and OpenBao cannot become the leader if its configuration declares it "
+        f"too. To keep that device, change its entry in holdfast_audit to {entry(path, known, declare=False)}"
+    )

@@ -2,16 +2,18 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Parsing of the durations in options, environment variables and API responses."""
+"""Parsing of the durations and times in options, environment variables and API responses."""
 
 from __future__ import annotations
 
+import calendar
 import re
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 UNITS = {"": 1.0, "ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
+RFC_3339 = re.compile(r"(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(\.\d+)?(?:Z|([+-])(\d\d):(\d\d))")
 
 
 def seconds(value: t.Any) -> float:
@@ -24,3 +26,14 @@ def seconds(value: t.Any) -> float:
         return sum(float(number) * UNITS[unit] for number, unit in parts) * (-1 if text.startswith("-") else 1)
     except ValueError:
         raise RaftError(f"{text!r} is not a duration; examples are 30, 10s, 1h30m") from None
+
+
+def unix_time(value: object) -> float | None:
+    """Return the Unix time of an RFC 3339 text, or None for anything else. Go's zero time is 0."""
+    match = RFC_3339.fullmatch(value) if isinstance(value, str) else None
+    if not match:
+        return None
+    if int(match[1]) < 1970 or not 1 <= int(match[2]) <= 12:
+        return 0.0
+    offset = int(f"{match[8]}1") * (int(match[9]) * 3600 + int(match[10]) * 60) if match[8] else 0
+    return calendar.timegm(tuple(map(int, match.groups()[:6]))) + float(match[7] or 0) - offset

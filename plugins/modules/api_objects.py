@@ -15,8 +15,12 @@ description:
     are written in their order. Nothing is deleted until they are all in place.
   - An object is written only if one of its declared fields differs. Different spellings of a value, such as V(20m) and V(1200), are equal.
   - Servers ignore a misspelt field silently. The module refuses a field that resembles one in the path's help. It also reads the objects
-    again after writing, and fails if a field is missing or has another value.
-  - A path that cannot be read, such as C(auth/approle/role/NAME/secret-id), is an action and is refused.
+    again after writing, and fails for an unknown field, or a limit that the server has ignored.
+  - If the server renames, completes, masks or normalises a value, the module notes that in the secret C(holdfast-config/record), and
+    enables that mount if necessary. The field then counts as equal until the entry or the object changes.
+  - A path that cannot be read, such as C(auth/approle/role/NAME/secret-id), is an action and is refused, unless it is below a mount's
+    C(config).
+  - A path may begin with a namespace that exists or has an entry below C(sys/namespaces).
   - The token needs permission to read every path, and to write those that differ.
 author:
   - The holdfast developers (@holdfast)
@@ -43,11 +47,12 @@ options:
           - They appear in the diff, except for those of KV secrets.
           - Below C(identity/entity/name) and C(identity/group/name), C(aliases) maps the path of an auth method to the name of an alias.
             C(member_entities) and C(member_groups) list the members of a group by name.
+          - An identity template may name an auth method by its path, as in C(identity.entity.aliases.auth/oidc.name).
         type: dict
       write_only:
         description:
           - Fields that are secret, or that the server does not return. They are never compared or shown.
-          - They are sent whenever the object is written. See O(resend_write_only).
+          - They are sent whenever the object is written. See O(resend).
         type: dict
       state:
         description: Whether the object should exist. Removing a mount needs O(allow_unmount).
@@ -61,8 +66,16 @@ options:
     type: list
     elements: str
     default: []
+  resend:
+    description:
+      - The paths of entries to write even if their fields match. Use it to change a password.
+      - An entry that generates a key, such as one with C(generate_signing_key), replaces an existing key only if it is named here.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
   resend_write_only:
-    description: Write every object that has O(objects[].write_only) fields, even if its other fields match. Use it to change a password.
+    description: Write every object that has O(objects[].write_only) fields, except for those that would generate a new key.
     type: bool
     default: false
   allow_unmount:
@@ -120,12 +133,12 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, pruning
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.run import Run
+from ansible_collections.holdfast.raft.plugins.module_utils._config.namespaces import Namespace
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 
 class QuietModule(AnsibleModule):  # type: ignore[misc]
-    """A module that keeps its arguments out of the system log and of verbose output, because `data` may hold KV secrets."""
+    """A module that keeps its arguments out of the system log and of verbose output, because the entries hold secrets."""
 
     def log(self, msg: str, log_args: t.Any = None) -> None:
         """Log nothing."""
@@ -151,15 +164,17 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     params = module.params
     try:
         wanted, prune = entries.parse(params["objects"]), pruning.parse(params["prune"])
-        leader = _module.cluster_of(module).leader()
-        job = Run(leader, _module.waiter_of(module), wanted, prune, params["resend_write_only"], params["allow_unmount"])
+        resend = [entries.api_path(path) for path in params["resend"]]
+        configuration = entries.Configuration(wanted, prune, resend, params["resend_write_only"], params["allow_unmount"])
+        job = Namespace(_module.cluster_of(module).leader(), _module.waiter_of(module), configuration)
         changes = job.plan()
     except RaftError as exc:
         exc.args = (f"Nothing was configured: {exc}",)
         raise
     try:
         if not module.check_mode:
-            job.apply(changes)
+            job.write()
+            job.delete()
     except RaftError as exc:
         exc.details.update(outcome(job.done))
         raise
@@ -184,11 +199,12 @@ def main() -> None:
                 "options": {
                     "path": {"type": "str", "required": True},
                     "data": {"type": "dict"},
-                    "write_only": {"type": "dict", "no_log": True},
+                    "write_only": {"type": "dict"},  # Masking by value would show where else a password occurs.
                     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
                 },
             },
             "prune": {"type": "list", "elements": "str", "default": []},
+            "resend": {"type": "list", "elements": "str", "default": []},
             "resend_write_only": {"type": "bool", "default": False},
             "allow_unmount": {"type": "bool", "default": False},
             "wait_timeout": {"type": "int", "default": 60},

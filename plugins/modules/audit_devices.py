@@ -43,6 +43,11 @@ options:
       options:
         description: The device's options, such as C(file_path). Their values are never shown, because they may be secrets.
         type: dict
+      declare:
+        description: Has no effect here. It is accepted so that C(holdfast_audit) can be passed as it is.
+        type: bool
+        default: true
+        version_added: 0.4.0
 seealso:
   - module: holdfast.raft.holdfast_node
 """

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: cluster_plan
-short_description: Plan what a playbook of this collection does
+short_description: Internal. Plan what a playbook of this collection does
 version_added: 0.2.0
 description:
-  - Used by the playbooks of this collection. It reads the inventory and the variables, refuses a run that could not be finished, and
-    decides which hosts do what in which order. It changes nothing.
+  - Internal. This is a step of the playbooks of this collection.
+  - It reads the inventory and the variables, refuses a run that could not be finished, and decides which hosts do what in which
+    order. It changes nothing.
   - Register its result as C(holdfast_plan), where later plays and tasks find it.
   - It always runs on the controller. Its result holds no secret.
   - The result has more keys than are documented here. Those are internal and may change in any version.
@@ -31,11 +32,12 @@ options:
       - V(verify) compares the cluster with the plan in the middle of a run, and returns the plan for the rest.
       - V(end) plans the remaining work after the changes were made.
       - V(show) reads the state of the cluster, and summarizes it with the next commands to run.
+      - V(rescue) finds the hosts whose logs may explain a failure, and V(fail) fails with the errors in those logs.
     type: str
-    choices: [read, plan, verify, end, show]
+    choices: [read, plan, verify, end, show, rescue, fail]
     default: read
   result:
-    description: With O(step=end), the registered result of the task that made the changes.
+    description: The registered result of the task that the step follows.
     type: dict
     default: {}
     version_added: 0.3.0
@@ -148,7 +150,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 SPEC = {
     "playbook": {"type": "str"},
-    "step": {"type": "str", "choices": ["read", "plan", "verify", "end", "show"], "default": "read"},
+    "step": {"type": "str", "choices": ["read", "plan", "verify", "end", "show", "rescue", "fail"], "default": "read"},
     "result": {"type": "dict", "default": {}},
 }
 

@@ -389,6 +389,12 @@ digest:
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: str
   sample: 9b1c…
+audit_blocks:
+  description: The paths of the audit devices in the current configuration, and of those that are new or changed in the wanted one.
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: dict
+  sample: {configured: [], added: [file/]}
+  version_added: 0.4.0
 planned:
   description: The changes that O(state=present) would make, one string each.
   returned: O(state=planned)
@@ -406,6 +412,19 @@ restart:
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: bool
   sample: false
+change:
+  description: An ID for the change of the configuration that the pending restart applies, or else that the last restart has applied. Empty
+    if that change concerns the version or the seal.
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: str
+  sample: 5d41402abc4b
+  version_added: 0.4.0
+new_defaults:
+  description: Whether the pending restart would apply nothing but defaults that a newer collection has added.
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: bool
+  sample: false
+  version_added: 0.4.0
 version:
   description: The installed version that the node runs, or will run after a restart.
   returned: O(state) is V(present), V(planned) or V(restarted)

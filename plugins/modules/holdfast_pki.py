@@ -11,8 +11,7 @@ module: holdfast_pki
 short_description: Manage the CA and the API certificates of a cluster in one directory
 version_added: 0.1.0
 description:
-  - Creates and renews a CA, a certificate for each server, and client certificates. M(holdfast.raft.raft_certificate) does the same for a
-    single certificate.
+  - Creates and renews a CA, a certificate for each server, and client certificates.
   - Intended to run on the controller. The cluster port has a separate CA, which the servers manage themselves.
 author:
   - The holdfast developers (@holdfast)
@@ -84,7 +83,7 @@ options:
     type: bool
     default: false
 seealso:
-  - module: holdfast.raft.raft_certificate
+  - module: holdfast.raft.raft_tls
 """
 
 EXAMPLES = r"""

@@ -12,8 +12,9 @@ short_description: Report what a move to another product would break
 version_added: 0.3.0
 description:
   - Reads the old cluster through its API, and changes nothing. The task succeeds even if there are RV(refusals).
-  - From Vault to OpenBao, where no snapshot is converted, this is the whole report. It finds external plugins, policies that OpenBao
-    cannot parse, templated rules that it would ignore, and mounts and database connections of types that OpenBao lacks.
+  - From Vault to OpenBao, it finds external plugins, policies that OpenBao cannot parse, templated rules that it would ignore, mounts,
+    database connections and transit keys of types that it lacks, and settings that it does not declare.
+  - The playbook C(holdfast.raft.migrate) also compares the old cluster with a copy in the new product, which finds more.
   - In every direction it checks what no snapshot shows, which is the storage, the edition, the servers' TTL settings and the task's token.
   - The result can be passed to M(holdfast.raft.migration_proof) as its report.
 author:
@@ -31,10 +32,15 @@ options:
     required: true
     choices: [holdfast, openbao, vault]
   leave_behind:
-    description: The API paths of the mounts that may stay behind, such as V(consul/) or V(auth/github/).
+    description: The API paths of the mounts that may stay behind, such as V(consul/), and the names of the accepted RV(findings).
     type: list
     elements: str
     default: []
+  settings:
+    description: From Vault to OpenBao, report each setting that is not at its default, and that OpenBao 2.6 does not declare.
+    type: bool
+    default: true
+    version_added: 0.4.0
 seealso:
   - module: holdfast.raft.migration_proof
 """
@@ -45,7 +51,7 @@ EXAMPLES = r"""
     url: https://10.0.0.1:8200
     token_file: ~/.holdfast/init.json
     to: openbao
-    leave_behind: [agent-registry/]
+    leave_behind: [consul/]
   register: report
   failed_when: report.refusals | length > 0
   delegate_to: localhost
@@ -83,6 +89,20 @@ left_behind:
   type: list
   elements: dict
   sample: [{name: consul/, what: OpenBao has no secrets engine of the type consul., accepted: true}]
+findings:
+  description: The settings that the new product would drop or read differently, and whether O(leave_behind) names them.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{name: "auth/jwt/config:jwks_pairs", what: OpenBao drops jwks_pairs of this configuration., accepted: false}]
+  version_added: 0.4.0
+accepted:
+  description: The entries of O(leave_behind) that name a finding. M(holdfast.raft.migration_proof) excuses these differences.
+  returned: success
+  type: list
+  elements: str
+  sample: ["auth/jwt/config:jwks_pairs"]
+  version_added: 0.4.0
 remove_after:
   description: The API paths of the mounts to remove from the new cluster after the restore.
   returned: success
@@ -95,6 +115,11 @@ refusals:
   type: list
   elements: str
   sample: [The old cluster is in the middle of a seal migration. Finish that first.]
+audit_devices:
+  description: The audit devices by path. The value of an option that may be a secret is replaced by its hash.
+  returned: success
+  type: dict
+  sample: {file/: {type: file, description: "", options: {file_path: /var/log/vault/audit.log}, local: false}}
 audit_files:
   description: The files of the audit devices. The new servers must be able to write them.
   returned: success
@@ -121,7 +146,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables im
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     with Reader(_module.cluster_of(module).leader()) as reader:
-        return {"changed": False, **Check(reader, module.params["to"], module.params["leave_behind"] or ()).report()}
+        check = Check(reader, module.params["to"], module.params["leave_behind"] or (), module.params["settings"])
+        return {"changed": False, **check.report()}
 
 
 def main() -> None:
@@ -131,6 +157,7 @@ def main() -> None:
             **_module.authentication(),
             "to": {"type": "str", "required": True, "choices": list(PRODUCTS)},
             "leave_behind": {"type": "list", "elements": "str", "default": []},
+            "settings": {"type": "bool", "default": True},
         },
         supports_check_mode=True,
     )

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: migration_convert
-short_description: Convert the old cluster's snapshot during a migration
+short_description: Internal. Convert the old cluster's snapshot during a migration
 version_added: 0.3.0
 description:
-  - A step of the playbook C(holdfast.raft.migrate). It converts a snapshot file for another product, and contacts no server.
+  - Internal. This is a step of the playbook C(holdfast.raft.migrate).
+  - It converts a snapshot file for another product, and contacts no server.
   - The task's token, the root token in O(shares_file) and the canary token stay valid in the converted snapshot.
 author:
   - The holdfast developers (@holdfast)

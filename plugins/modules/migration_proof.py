@@ -16,8 +16,9 @@ description:
   - It compares mounts and their settings, policies, every KV secret with its metadata and readable versions, AppRoles and their secret IDs,
     users, token roles, JWT, OIDC and Kubernetes roles, entities, groups, tokens and their capabilities, and audit devices and their salts.
     Times may differ by less than a second.
-  - Between Vault and OpenBao it also compares quotas, PKI issuers, transit keys, and the roles of most other mounts.
-    It never reads a path that issues credentials.
+  - Between Vault and OpenBao it also compares quotas, OIDC and MFA settings, and every configuration, role and key that the built-in
+    types of mounts declare. It never reads a path that issues credentials.
+  - A field that only the old cluster returns is a difference, unless it has its default value.
   - If M(holdfast.raft.migration_canaries) ran before the recording, the comparison also logs in with the canaries.
   - Use the same token in both states. It must be allowed to read everything, as a root token is.
 notes:
@@ -59,8 +60,13 @@ options:
   report:
     description:
       - The JSON report of C(holdfast operator raft snapshot convert), or the result of M(holdfast.raft.migration_check).
-      - What it leaves behind or replaces is not a difference. A token, user or role that it drops must not exist in the new cluster.
+      - What it leaves behind, replaces or lists as C(accepted) is not a difference. A token, user or role that it drops must not exist
+        in the new cluster.
     type: dict
+  hash_key:
+    description: The key of the HMACs, in place of the derived one.
+    type: str
+    version_added: 0.4.0
 seealso:
   - module: holdfast.raft.migration_check
   - module: holdfast.raft.migration_canaries
@@ -111,11 +117,11 @@ not_compared:
   type: dict
   sample: {left behind: 2, expired: 1}
 fields_not_compared:
-  description: The fields that only one of Vault and OpenBao returns, for objects that holdfast does not have.
+  description: The differences that the report accepts, each as the object and its field.
   returned: when O(state=compared) and the cluster was read
   type: list
   elements: str
-  sample: ["role: serial_number_source"]
+  sample: ["pki/roles/web:serial_number_source"]
 """
 
 import collections
@@ -129,8 +135,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration import re
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import Canaries, derive
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import token_refusal
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.comparison import Comparison, Expected, difference
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import UNUSABLE
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 MAX_RETURNED = 1000
 MAX_IN_MESSAGE = 10
@@ -146,9 +154,8 @@ def conclude(differences: list[dict[str, str]], problem: str, advice: str, **res
     if not differences:
         return {**result, "differences": []}
     kinds = ", ".join(f"{kind}: {count}" for kind, count in collections.Counter(entry["kind"] for entry in differences).items())
-    names = "; ".join(" ".join(entry.values()) for entry in differences[:MAX_IN_MESSAGE])
-    more = f"; and {len(differences) - MAX_IN_MESSAGE} more" if len(differences) > MAX_IN_MESSAGE else ""
-    raise RaftError(f"{problem} ({kinds}): {names}{more}. {advice}", **result, differences=differences[:MAX_RETURNED])
+    names = shortened([" ".join(entry.values()) for entry in differences], MAX_IN_MESSAGE, separator="; ", last="; ")
+    raise RaftError(f"{problem} ({kinds}): {names}. {advice}", **result, differences=differences[:MAX_RETURNED])
 
 
 def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expected: Expected) -> dict[str, t.Any]:
@@ -174,26 +181,29 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     survey = Survey(reader, hasher, [old.product, reader.product], expected.left_behind)
     new = survey.take()
     comparison = Comparison(old, new, expected, reader.now())
-    differences = unreadable(survey) + comparison.differences
+    unusable = {path for path in survey.unreadable if f"{path}:{UNUSABLE}" in expected.accepted}
+    differences = [one for one in (*unreadable(survey), *comparison.differences) if one["name"] not in unusable]
     if old.canaries and not module.check_mode:
         faults = Canaries(reader.leader, module.params["run_id"]).faults(expected.dropped)
         differences += [difference("canary", name, problem) for name, problem in faults.items() if problem]
         comparison.counts["canary"] = sum(not problem for problem in faults.values())
+    names = shortened([finding.name for finding in comparison.findings if finding.name not in expected.accepted], MAX_IN_MESSAGE)
     return conclude(
         differences,
         "the new cluster differs from the old one",
-        "Do not use the new cluster",
+        "Do not use the new cluster" + (f". To accept differences in another move, name them in leave_behind: {names}" if names else ""),
         changed=False,
         counts=dict(comparison.counts),
         settings_only=sorted(set(old.settings_only) & set(new.settings_only)),
         not_compared=dict(comparison.excused),
-        fields_not_compared=sorted(comparison.one_sided),
+        fields_not_compared=[finding.name for finding in comparison.findings if finding.name in expected.accepted]
+        + [f"{path}:{UNUSABLE}" for path in sorted(unusable)],
     )
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     expected, cluster = Expected.of(module.params["report"]), _module.cluster_of(module)
-    hasher = record.Hasher(derive(cluster.settings.token, module.params["run_id"], "inventory"))
+    hasher = record.Hasher(module.params["hash_key"] or derive(cluster.settings.token, module.params["run_id"], "inventory"))
     with Reader(cluster.leader()) as reader:
         if refusal := token_refusal(reader):
             raise Refused(refusal)
@@ -209,6 +219,7 @@ def main() -> None:
             "path": {"type": "path", "required": True},
             "run_id": {"type": "str", "required": True},
             "report": {"type": "dict"},
+            "hash_key": {"type": "str", "no_log": True},
         },
         supports_check_mode=True,
     )

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: migration_step
-short_description: Run one step of the playbook migrate
+short_description: Internal. Run one step of the playbook migrate
 version_added: 0.3.0
 description:
-  - Used by the playbook C(holdfast.raft.migrate). It works on the controller with the APIs of both clusters, and keeps the record of
-    the migration. Register its result as C(holdfast_plan).
+  - Internal. This is a step of the playbook C(holdfast.raft.migrate).
+  - It works on the controller with the APIs of both clusters, and keeps the record of the migration. Register its result as
+    C(holdfast_plan).
   - A step that is not due does nothing. The result has more keys than are documented here, which are internal.
 author:
   - The holdfast developers (@holdfast)
@@ -29,8 +30,12 @@ options:
   step:
     description: The step. They must run in the order of these choices.
     type: str
-    choices: [plan, save, restore, unseal, prove, release, end]
+    choices: [plan, save, restore, unseal, prove, settle, release, end]
     required: true
+  location:
+    description: Where the server is on the task's host, as for M(holdfast.raft.raft_drill). The trial of the move runs its program.
+    type: dict
+    version_added: 0.4.0
 seealso:
   - module: holdfast.raft.migration_proof
   - module: holdfast.raft.raft_snapshot
@@ -61,7 +66,10 @@ starting:
 
 from ansible.module_utils.basic import AnsibleModule
 
-SPEC = {"step": {"type": "str", "choices": ["plan", "save", "restore", "unseal", "prove", "release", "end"], "required": True}}
+SPEC = {
+    "step": {"type": "str", "choices": ["plan", "save", "restore", "unseal", "prove", "settle", "release", "end"], "required": True},
+    "location": {"type": "dict"},
+}
 
 
 def main() -> None:

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: migration_target
-short_description: List and remove the new cluster's mounts during a migration
+short_description: Internal. List and remove the new cluster's mounts during a migration
 version_added: 0.3.0
 description:
-  - A step of the playbook C(holdfast.raft.migrate). It lists what a restore into this cluster would destroy, and removes the mounts that
-    were left behind.
+  - Internal. This is a step of the playbook C(holdfast.raft.migrate).
+  - It lists what a restore into this cluster would destroy, and removes the mounts that were left behind.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -34,6 +34,20 @@ options:
     type: list
     elements: str
     default: []
+  revoke_jobs_of:
+    description: The hosts whose tokens for scheduled snapshots are revoked.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
+  declare:
+    description:
+      - The types of mounts whose fields are returned in RV(declared), such as V(pki) or V(auth/jwt).
+      - Each type is mounted at C(holdfast-probe/) for a moment, even in check mode.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
 seealso:
   - module: holdfast.raft.migration_proof
   - module: holdfast.raft.raft_snapshot
@@ -54,34 +68,49 @@ contents:
   type: list
   elements: str
   sample: [secret/, auth/approle/, policy app]
+declared:
+  description: The fields that the product declares, by the type of mount and the path below it.
+  returned: success
+  type: dict
+  sample: {"totp/keys/{}": [account_name, algorithm]}
+  version_added: 0.4.0
+rotations:
+  description: The time at which the password of each static role was last changed.
+  returned: success
+  type: dict
+  sample: {database/static-roles/app: "2026-01-01T02:00:00Z"}
+  version_added: 0.4.0
 """
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-
-BUILT_IN_MOUNTS = ("sys/", "cubbyhole/", "identity/", "agent-registry/", "auth/token/", "holdfast/")
-BUILT_IN_POLICIES = ("root", "default", "default-ceiling", "response-wrapping")
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import target
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import mounts_of
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    leader = _module.cluster_of(module).leader()
-    mounts = {path: f"sys/mounts/{path}" for path in leader.get("sys/mounts").data}
-    mounts.update({f"auth/{path}": f"sys/auth/{path}" for path in leader.get("sys/auth").data})
-    removed = [path for path in mounts if path in module.params["remove"]]
-    for path in () if module.check_mode else removed:
-        leader.delete(mounts[path].rstrip("/"))
-    policies = leader.get("sys/policies/acl?list=true").data["keys"]
-    contents = [path for path in mounts if path not in (*BUILT_IN_MOUNTS, *removed)]
-    contents += [f"policy {name}" for name in policies if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-")]
-    return {"changed": bool(removed), "contents": contents}
+    params = module.params
+    with Reader(_module.cluster_of(module).leader()) as reader:
+        removed = [path for path in mounts_of(reader) if path in params["remove"]]
+        revoked = target.snapshot_tokens(reader, params["revoke_jobs_of"]) if params["revoke_jobs_of"] else []
+        if not module.check_mode:
+            for path in removed:
+                reader.leader.delete(target.table_entry(path))
+            for accessor in revoked:
+                reader.leader.put("auth/token/revoke-accessor", {"accessor": accessor})
+        return {
+            "changed": bool(removed or revoked),
+            "contents": target.contents(reader, removed),
+            "declared": target.declared(reader, params["declare"]),
+            "rotations": target.rotations(reader),
+        }
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={**_module.connection(), **_module.authentication(), "remove": {"type": "list", "elements": "str", "default": []}},
-        supports_check_mode=True,
-    )
+    lists = {name: {"type": "list", "elements": "str", "default": []} for name in ("remove", "revoke_jobs_of", "declare")}
+    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication(), **lists}, supports_check_mode=True)
     _module.run(module, run)
 
 

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: on_controller
-short_description: Manage a file on the controller, from a play for other hosts
+short_description: Internal. Manage a file on the controller, from a play for other hosts
 version_added: 0.3.0
 description:
-  - Used by the playbooks of this collection. It runs one module on the controller, as the user and with the Python of C(ansible-playbook).
+  - Internal. This is a step of the playbooks of this collection.
+  - It runs one module on the controller, as the user and with the Python of C(ansible-playbook).
   - Unlike C(delegate_to), it ignores the connection, C(become) and interpreter variables that an inventory sets for all hosts.
   - Give exactly one option. The result is that of the module.
 author:

@@ -17,6 +17,10 @@ description:
     never replaced, because clients trust it.
   - A new key gets mode 0600. A stricter mode is kept, and so is C(0640), which lets a service read the key through its group. A key that
     other users can read or change is reset to 0600, and its certificate is kept.
+deprecated:
+  removed_at_date: '9999-12-31'
+  why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+  alternative: Use M(holdfast.raft.holdfast_pki).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:

@@ -25,7 +25,7 @@ extends_documentation_fragment:
 options:
   state:
     description:
-      - V(read) changes nothing. It also tries to connect to the cluster port of each other voter.
+      - V(read) changes nothing. It also tries to connect to the cluster port of each member.
       - V(stopped) stops the server and disables its service.
       - V(copied) copies the data of a stopped server, unless there is a copy of the same log.
       - V(moved) moves the data of a stopped server aside, so that the server starts empty.
@@ -53,6 +53,13 @@ options:
     description: With O(state=recovered), recover a holdfast server although a quorum of the old voters accepts connections.
     type: bool
     default: false
+  audit_devices:
+    description:
+      - With O(state=read), audit devices by path that the running server must be able to use. Each has C(type) and C(options), and
+        C(entry) with the entry of C(holdfast_audit) to suggest.
+      - A write to each log file is tried with the server's account, in its mount namespace. Nothing is left behind.
+    type: dict
+    default: {}
 seealso:
   - module: holdfast.raft.raft_info
   - module: holdfast.raft.raft_join
@@ -83,7 +90,7 @@ installed:
   type: bool
   sample: true
 node_id:
-  description: The server's node ID, or an empty string if neither its configuration nor its data has one.
+  description: The server's node ID, or an empty string if neither its environment, its configuration nor its data has one.
   returned: success
   type: str
   sample: vault1
@@ -102,6 +109,17 @@ auto_unseal:
   returned: success
   type: bool
   sample: false
+initializes_itself:
+  description: Whether the server's configuration has an C(initialize) block, with which it founds a new cluster if it has no data.
+  returned: success
+  type: bool
+  sample: false
+  version_added: 0.4.0
+audit_blocks:
+  description: The audit devices in the server's configuration by path. The value of an option that may be a secret is replaced by its hash.
+  returned: success
+  type: dict
+  sample: {file/: {type: file, description: "", options: {file_path: /var/log/openbao-audit/requests.log}, local: false}}
 last_term:
   description: The term of the log's last entry, or 0 if the server has no data.
   returned: success
@@ -133,6 +151,12 @@ damage:
   returned: success
   type: str
   sample: ""
+unsupported:
+  description: Whether RV(damage) is about a format that the module cannot read, and the log may be sound.
+  returned: success
+  type: bool
+  sample: false
+  version_added: 0.4.0
 size:
   description: The size of the data in bytes.
   returned: success
@@ -170,6 +194,19 @@ listening:
   type: list
   elements: str
   sample: [vault2]
+answering:
+  description: The members, this server included, whose cluster address accepts connections from this host.
+  returned: with O(state=read)
+  type: list
+  elements: str
+  sample: [vault1, vault2]
+  version_added: 0.4.0
+audit_errors:
+  description: Why the server could not log to O(audit_devices), each reason with its remedy.
+  returned: with O(state=read)
+  type: list
+  elements: str
+  sample: []
 recoverable:
   description: V(false) for a server of O(location.service) that runs a holdfast version without C(operator raft recover).
   returned: with O(state=read)
@@ -183,9 +220,9 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import location
+from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, location
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory, Record
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable, Unsupported
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.server import Server, listening
 
 Result = t.Dict[str, t.Any]
@@ -202,6 +239,8 @@ class Host:
         self._path = self._installation.data_dir or self._installation.configured_data_dir
         self._data = DataDirectory(self._path or "/nonexistent")
         self._server = Server(module, self._installation, self._path)
+        if self._unmanaged and (errors := self._installation.settings.errors):
+            raise Refused(f"the configuration of {self._installation.unit} cannot be read ({'; '.join(errors)}). Correct it, and run again")
         if self._server.installed and not self._path:
             raise Refused(
                 f"the configuration of {self._installation.unit} has no Raft storage with an absolute path. If the server uses Raft "
@@ -210,24 +249,28 @@ class Host:
 
     def report(self) -> Result:
         """Describe the server and its data."""
+        settings, unsupported = self._installation.settings, False
         try:
             log, damage = self._data.log() or NO_LOG, ""
         except Unreadable as exc:
-            log, damage = NO_LOG, str(exc)
-        address = self._installation.setting("cluster_addr")
+            log, damage, unsupported = NO_LOG, str(exc), isinstance(exc, Unsupported)
+        address = settings.value("cluster_addr")
         return {
             "data_dir": self._path,
             "installed": self._server.installed,
             "node_id": log.node_id or self._installation.node_id,
             "cluster_addr": "" if "{{" in address else address,
-            "cluster_name": self._installation.setting("cluster_name"),
-            "auto_unseal": self._installation.has_auto_unseal,
+            "cluster_name": settings.value("cluster_name"),
+            "auto_unseal": settings.has_auto_unseal,
+            "initializes_itself": settings.initializes_itself,
+            "audit_blocks": self._installation.audit_blocks,
             "last_term": log.position.term,
             "last_index": log.position.entry,
             "members": [peer._asdict() for peer in log.members],
             "cluster_id": log.cluster_id,
             "removed": log.removed,
             "damage": damage,
+            "unsupported": unsupported,
             "size": self._data.size(),
             "free": self._data.free(),
             "copy": self._data.current_copy(),
@@ -242,10 +285,13 @@ class Host:
         except Unreadable:
             log = NO_LOG
         own = log.node_id or self._installation.node_id
-        is_holdfast = bool(log.cluster_id)
+        answering = listening(log.members)
+        is_holdfast, devices = bool(log.cluster_id), self._module.params["audit_devices"]
         return {
             "changed": False,
-            "listening": listening([peer for peer in log.members if peer.voter and peer.node_id != own]),
+            "audit_errors": audit.arrival_errors(devices, self._installation.service.pid, self._installation.unit) if devices else [],
+            "listening": [peer.node_id for peer in log.members if peer.node_id in answering and peer.voter and peer.node_id != own],
+            "answering": answering,
             "recoverable": not (self._unmanaged and is_holdfast and self._server.installed) or self._server.has_recover_command(),
         }
 
@@ -335,6 +381,7 @@ def main() -> None:
             "address": {"type": "str"},
             "absent": {"type": "list", "elements": "str", "default": []},
             "ignore_quorum": {"type": "bool", "default": False},
+            "audit_devices": {"type": "dict", "default": {}},
         },
         required_if=[("state", "recovered", ("node_id", "address"))],
         supports_check_mode=True,

@@ -15,7 +15,8 @@ description:
     bubblewrap, without a network and without the host's data and sockets. The real server is not touched, and need not run.
   - Opens the copy with the given keys, and reads every KV secret. With O(package), it then starts that version on the copy and compares
     the data.
-  - For a snapshot whose seal needs a key service, it verifies only the archive.
+  - For the seals C(transit) and C(awskms), a relay lets the copy use the key of this host's server. If that fails, or with another key
+    service, it verifies only the archive.
   - All paths except O(location) and O(python) are on the controller. Keys and the snapshot reach the host on standard input, and are
     never written to its disk. So C(become) must work without a terminal, as for pipelining.
   - Installs bubblewrap and rclone from the host's distribution if they are needed and missing. Nothing else counts as a change.
@@ -71,6 +72,11 @@ options:
     description: The settings of the servers' static seal. Keys in it take precedence over O(seal_key_files).
     type: dict
     default: {}
+  seal:
+    description: The servers' seals by type, as in C(holdfast_seal). It is used for a key service that the host's configuration lacks.
+    type: dict
+    default: {}
+    version_added: 0.4.0
   package:
     description:
       - The release file of OpenBao or Vault, or the holdfast archive, to rehearse an upgrade with. V(auto) is this collection's holdfast.
@@ -125,7 +131,8 @@ report:
   type: dict
   contains:
     verdict:
-      description: V(passed), V(archive_only) for a seal at a key service, V(failed), or V(refused) if the drill could not be tried.
+      description: V(passed), V(archive_only) if the seal's key service is unavailable, V(failed), or V(refused) if the drill could not be
+        tried.
       type: str
       sample: passed
     reason:
@@ -211,6 +218,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
     "shares_command": {"type": "list", "elements": "str", "no_log": False},
     "seal_key_files": {"type": "list", "elements": "path", "default": [], "no_log": False},
     "static_seal": {"type": "dict", "default": {}},
+    "seal": {"type": "dict", "default": {}},
     "package": {"type": "str", "default": ""},
     "package_checksum": {"type": "str", "default": ""},
     "extras": {"type": "list", "elements": "str", "default": []},
@@ -222,11 +230,14 @@ SPEC: dict[str, dict[str, t.Any]] = {
 
 def inspect(module: AnsibleModule) -> dict[str, t.Any]:
     """Return what the action plugin must know about this host. It then runs the drill itself, because module arguments go into a file."""
-    path = program.executable(location.locate(module))
+    server = location.locate(module)
+    path = program.executable(server)
     kind, version = program.product(module, path)
     python = Python.of(module, module.params["python"]) if kind == HOLDFAST and module.params["package"] else None
     return {
         "program": path,
+        "unit": server.unit,
+        "files": server.settings.files,
         "product": kind.name,
         "version": version,
         "installation": os.path.basename(os.path.dirname(os.path.dirname(path))),

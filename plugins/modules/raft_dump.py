@@ -151,7 +151,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Archi
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.pg_restore import Restore
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, publish, temporary_file_for
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
 
 
 def as_dict(dump: Dump | None) -> dict[str, object]:
@@ -173,12 +174,12 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
         transfer.writable(os.path.dirname(os.path.abspath(path)))
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
     with temporary_file_for(path) as partial:
-        new = database.save(partial, after)
+        new = database.save(partial.name, after)
         changed = old is None or old.sha256 != new.sha256
         if changed:
             if not module.params["force"]:
                 transfer.check_origin(path, before, after)
-            publish(partial, path)
+            publish(partial.name, path)
     return {"changed": changed, "diff": {"before": as_dict(old), "after": as_dict(new)}, **as_dict(new)}
 
 

@@ -89,6 +89,13 @@ log:
   type: list
   elements: str
   sample: ["vault.service: Failed with result 'oom-kill'."]
+errors:
+  description: Up to two errors from the last 15 minutes of the server's log. The one that best explains a failure comes first.
+  returned: unless there is an RV(error)
+  type: list
+  elements: str
+  sample: ["core: post-unseal setup failed: failed to setup audit table"]
+  version_added: 0.4.0
 commands:
   description: The shell commands that stop the server, reload it, and show its log.
   returned: unless there is an RV(error)
@@ -98,10 +105,13 @@ commands:
 
 import os
 import re
+import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, location
+from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, location, log
+
+LOG_LINES = 50
 
 
 def has_data(directory: str) -> bool | None:
@@ -137,6 +147,7 @@ def main() -> None:
     module = AnsibleModule(argument_spec=location.SPEC, supports_check_mode=True)
     server = location.locate(module)
     has_log = not server.unit or module.get_bin_path("journalctl")
+    lines = server.service.recent_log().splitlines() if has_log else []
     module.exit_json(
         changed=False,
         error="",
@@ -146,8 +157,9 @@ def main() -> None:
         has_data=has_data(server.data_dir),
         free_bytes=free_bytes(server.data_dir),
         **open_files(server.service.pid),
-        certificate=facts.certificates(server.certificate_file),
-        log=server.service.recent_log().splitlines() if has_log else [],
+        certificate=facts.certificates(server.settings.certificate_file),
+        log=lines[-LOG_LINES:],
+        errors=log.errors_in(lines, time.time()),
         commands=server.commands,
     )
 

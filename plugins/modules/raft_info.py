@@ -238,8 +238,8 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import info as raft_info
 
 
 def info(module: AnsibleModule) -> dict[str, object]:
@@ -250,7 +250,9 @@ def info(module: AnsibleModule) -> dict[str, object]:
     result = raft_info.read(module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0)
     if result["members"] and any(module.params[name] for name in stored_keys.options()):
         try:
-            result["stored_keys"] = stored_keys.verify(module, lambda: Client(result["leader"], settings), may_begin_rekey=False)
+            result["stored_keys"] = stored_keys.verify(
+                module, lambda: Client(result["leader"], settings), may_begin_rekey=False, routine=True
+            )
         except RaftError as exc:
             result["not_checked"].append(f"the stored keys: {exc}")
     return {"changed": False, **result}

@@ -85,7 +85,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._checks import store
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    return {"changed": False, **stored_keys.verify(module, _module.cluster_of(module).leader, may_begin_rekey=not module.check_mode)}
+    may_begin_rekey = not module.check_mode
+    routine = may_begin_rekey and not module.params["seal_key_file"]  # A rekey attempt then proves all that a snapshot would.
+    return {"changed": False, **stored_keys.verify(module, _module.cluster_of(module).leader, may_begin_rekey, routine)}
 
 
 def main() -> None:

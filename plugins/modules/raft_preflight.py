@@ -8,9 +8,10 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_preflight
-short_description: Check that a build can complete before it changes anything
+short_description: Internal. Check that a build can complete before it changes anything
 version_added: 0.1.0
 description:
+  - Internal. This is a step of the playbooks that build a cluster or restart its servers.
   - Fails if this controller could not complete a build that changes the servers in O(hosts). The module itself changes nothing.
   - Restarting, unsealing or joining a host needs the unseal keys and a token that may read the membership.
   - A restart needs enough other voters to keep the quorum, once all servers in the run are started, unsealed and joined.
@@ -30,7 +31,7 @@ options:
     description: The API addresses of all servers in the inventory, including those that do not take part in the run.
   hosts:
     description:
-      - All servers of the inventory, as the filter P(holdfast.raft.survey#filter) gives them.
+      - All servers of the inventory, with the state that was found on their hosts.
     type: list
     elements: dict
     required: true
@@ -63,6 +64,11 @@ options:
         description: Whether its data directory holds Raft state.
         type: bool
         default: false
+      new_defaults:
+        description: Its restart would apply only new defaults of the collection. It stays pending if the run cannot unseal the server.
+        type: bool
+        default: false
+        version_added: 0.4.0
       restart:
         description: Whether the node is running an older configuration or version than the inventory specifies.
         type: bool
@@ -75,6 +81,10 @@ options:
         description: The certificate on the host, as PEM.
         type: str
         default: ""
+      audit_blocks:
+        description: The result of that name from M(holdfast.raft.holdfast_node).
+        type: dict
+        version_added: 0.4.0
       seal:
         description: Its seal, as RV(holdfast.raft.holdfast_node#module:seal) describes it.
         type: dict
@@ -112,6 +122,7 @@ options:
     version_added: 0.3.0
   force_seal:
     description: Allow a seal change that looks wrong, unless the cluster itself confirms that it is wrong.
+      Also allow a new audit device while no leader can list the enabled ones.
     type: bool
     default: false
     version_added: 0.3.0
@@ -170,7 +181,7 @@ options:
   audit_devices:
     description:
       - The desired audit devices of OpenBao or Vault servers, in the format of M(holdfast.raft.audit_devices).
-      - The task fails if this would change a device that is already enabled.
+      - The task fails if this would change a device that is already enabled, or declare one in OpenBao that was enabled through the API.
     type: json
     version_added: 0.3.0
   audit:
@@ -186,8 +197,9 @@ seealso:
 EXAMPLES = r"""
 - name: Make sure that the build can be finished
   holdfast.raft.raft_preflight:
-    url: "{{ hostvars | holdfast.raft.members(groups.holdfast) | map(attribute='url') | list }}"
-    hosts: "{{ hostvars | holdfast.raft.survey(groups.holdfast, ansible_play_hosts) }}"
+    url: [https://192.0.2.11:8200]
+    hosts:
+      - {host: vault1, node_id: vault1, url: "https://192.0.2.11:8200", present: true, running: true}
     ca_cert: ~/.holdfast/pki/ca.pem
     ca_key: ~/.holdfast/pki/ca.key
     token_file: ~/.holdfast/init.json
@@ -224,7 +236,7 @@ restarting:
   elements: str
   sample: [n1, n2]
 waiting:
-  description: With O(restart=false), the hosts whose restart stays pending, in restart order.
+  description: The hosts whose restart stays pending, in restart order.
   returned: success
   type: list
   elements: str
@@ -310,8 +322,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, cut_off, read_nodes, strangers
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import audit as audit_checks
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight as preflight_checks
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as share_checks
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Forbidden,
     KeyStoreError,
@@ -321,14 +335,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     TimedOut,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, store
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import info
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, observe
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks, pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandKeyStore, FileKeyStore
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import opens_by_restart
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
 
 SEEN = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
 ELECTION_WAIT_S = 15.0
@@ -364,12 +378,13 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         ca_checks.check(own, [_host_certificates(entry, params) for entry in params["hosts"]])
     certificates_due = _check_certificates(params)
     work = preflight_checks.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
-    waiting: tuple[preflight_checks.Host, ...] = ()
-    if not params["restart"]:
-        work, waiting = dataclasses.replace(work, restarting=()), work.restarting
+    keys = _keys(module)
+    cannot_unseal = work.threshold and (leave_sealed or keys.problem or len(keys.shares) < work.threshold)
+    optional = [entry["host"] for entry in params["hosts"] if entry["new_defaults"] and cannot_unseal]
+    waiting = tuple(host for host in work.restarting if not params["restart"] or host.host in optional)
+    work = dataclasses.replace(work, restarting=tuple(host for host in work.restarting if host not in waiting))
     if params["recovery"]:
         work = preflight_checks.work_of_recovery(work, hosts, () if params["installs"] else nodes.values())
-    keys = _keys(module)
     reason = keys.problem or preflight_checks.shares_problem(work, keys.shares, _key_source(module))
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
     observed = ClusterObservation(None, {})
@@ -399,8 +414,9 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         audited = params["audit"] and preflight_checks.kind_to_install(params["servers"], ()) == HOLDFAST.name
         if audited and observed.view is not None and (work.restarting or work.joining or work.sealed or waiting):
             preflight_checks.check_audit(Cluster([host.url for host in hosts], settings).leader())
-        if params["audit_devices"] and not audited and observed.view is not None and (work.restarting or work.joining or waiting):
-            _check_audit_devices(module, Cluster([host.url for host in hosts], settings).leader())
+        if params["audit_devices"]:
+            changing = bool(work.restarting or work.joining or work.sealed or waiting)
+            _check_audit_devices(module, Cluster([host.url for host in hosts], settings), observed, changing)
         if not blind and not params["recovery"]:
             if params["installs"]:
                 preflight_checks.check_identities(hosts, nodes, observed)
@@ -447,7 +463,7 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
         return
     leading = next((node for node in nodes if node.reachable and node.is_leader), None)
     leader = Client(leading.url, settings) if leading and settings.token else None
-    state = share_checks.present_state(leader) if leader else None
+    state = present_state(leader) if leader else None
     seal_type = preflight_checks.seal_type(node for node in nodes if not node.migrates)
     protection = blocks.Protection(state.seal_type, state.seal_key_id) if state else blocks.Protection(seal_type)
     for wanted in changed:
@@ -457,18 +473,27 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
         preflight_checks.check_auto_unseal(leader)
 
 
-def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
-    """Refuse a changed audit device of OpenBao or Vault before a server restarts with it."""
+def _check_audit_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObservation, changing: bool) -> None:
+    """Refuse an audit device that conflicts with an enabled one, before a server starts with it."""
+    params = module.params
+    wanted, product = _audit.devices_in(json.loads(params["audit_devices"])), KINDS[preflight_checks.kind_to_install(params["servers"], ())]
+    if all(device.declare for device in wanted) and (product == HOLDFAST or not changing):
+        return
+    blocks = {entry["node_id"]: entry["audit_blocks"] for entry in params["hosts"] if entry["state"] and entry["audit_blocks"]}
+    if observed.view is None or observed.view.leader is None:
+        if product == OPENBAO and not params["force_seal"]:
+            audit_checks.check_without_leader(blocks)
+        return
     try:
-        enabled = leader.get("sys/audit").data
+        enabled = cluster.leader().get("sys/audit").data
     except Forbidden:
         module.warn(
             "the token may not read sys/audit, so holdfast_audit was not compared with the enabled devices. A changed device stops "
             "OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
         )
         return
-    declared = KINDS[preflight_checks.kind_to_install(module.params["servers"], ())].declares_audit
-    _audit.check_unchanged(_audit.devices_in(json.loads(module.params["audit_devices"])), enabled, exactly=declared)
+    for warning in audit_checks.compare(wanted, product, enabled, blocks, observed.view.leader.node_id):
+        module.warn(warning)
 
 
 def _check_certificates(params: dict[str, t.Any]) -> bool:
@@ -579,10 +604,11 @@ def main() -> None:
         "host": {"type": "str", "required": True},
         "node_id": {"type": "str", "required": True},
         "url": {"type": "str", "required": True},
-        **{name: {"type": "bool", "default": False} for name in ("non_voter", "present", "running", "state", "restart")},
+        **{name: {"type": "bool", "default": False} for name in ("non_voter", "present", "running", "state", "restart", "new_defaults")},
         **{name: {"type": "str", "default": ""} for name in ("ca", "certificate")},
         **{name: {"type": "path", "no_log": False} for name in ("tls_cert", "tls_key")},
         "seal": {"type": "dict"},
+        "audit_blocks": {"type": "dict"},
     }
     module = AnsibleModule(
         argument_spec={

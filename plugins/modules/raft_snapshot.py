@@ -130,6 +130,17 @@ options:
       - With O(state=checked), this key must decrypt the snapshot.
     type: path
     version_added: 0.3.0
+  audit_devices:
+    description:
+      - The servers' audit devices, in the format of C(holdfast_audit). A snapshot whose devices would keep OpenBao from electing a
+        leader is refused.
+      - This needs keys that decrypt the snapshot, from O(shares), O(shares_file), O(cluster_shares_file) or O(seal_key_file).
+    type: json
+    version_added: 0.4.0
+  cluster_shares_file:
+    description: The file with the cluster's current unseal keys. It is only used to read the snapshot's audit devices, and may be missing.
+    type: path
+    version_added: 0.4.0
   key_dirs:
     description:
       - Directories with saved C(*.keys.json) and C(*.seal.key) files. If the snapshot's keys are missing, the error names the file that
@@ -244,6 +255,18 @@ conversion:
   elements: str
   sample: ["moves: 3 mounts, 120 secrets"]
   version_added: 0.3.0
+other_product:
+  description: Whether the snapshot is from another product than the cluster runs.
+  returned: when restored
+  type: bool
+  sample: false
+  version_added: 0.4.0
+opened:
+  description: True if the task has failed after a server accepted the snapshot's keys. Only those keys are valid from then on.
+  returned: on such a failure
+  type: bool
+  sample: true
+  version_added: 0.4.0
 foreign:
   description: Whether the snapshot has different unseal keys from those the cluster had. If so, the servers now need the snapshot's keys.
   returned: when restored
@@ -252,16 +275,17 @@ foreign:
 """
 
 import dataclasses
+import json
 import os
 import tempfile
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _ephemeral, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused, TimedOut
 from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
@@ -321,7 +345,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     leader = cluster.leader()
     target = transfer.product_of(leader)
     if target is None or not compatibility.needs_conversion(contents.product, target):
-        return {**send(module, cluster, file, found, contents), "conversion": []}
+        return {**send(module, cluster, file, found, contents, target), "conversion": [], "other_product": contents.product != target}
     if not (module.params["convert"] or module.params["leave_behind"]):
         refuse_conversion(module, leader, file, contents, target)
     beside = os.path.dirname(os.path.abspath(path))
@@ -331,8 +355,8 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
         if fault := conversion.refusal(report):
             raise Refused(f"{path} was not converted, and nothing was sent. {'; '.join([*conversion.describe(report), fault])}")
         converted, contents = read(path, copy)
-        result = send(module, cluster, copy, dataclasses.replace(converted, made=found.made), contents)
-    return {**result, "conversion": conversion.describe(report)}
+        result = send(module, cluster, copy, dataclasses.replace(converted, made=found.made), contents, target)
+    return {**result, "conversion": conversion.describe(report), "other_product": True}
 
 
 def refuse_conversion(module: AnsibleModule, leader: Client, file: str, contents: SnapshotContents, target: Product) -> None:
@@ -351,7 +375,7 @@ def refuse_conversion(module: AnsibleModule, leader: Client, file: str, contents
 
 
 def send(
-    module: AnsibleModule, cluster: Cluster, file: str, found: snapshot_archive.Archive, contents: SnapshotContents
+    module: AnsibleModule, cluster: Cluster, file: str, found: snapshot_archive.Archive, contents: SnapshotContents, target: Product | None
 ) -> dict[str, object]:
     """Check and restore a snapshot that the cluster can read."""
     params = module.params
@@ -371,6 +395,9 @@ def send(
     )
     leader = job.observe()
     job.examine(leader)
+    wanted = _audit.devices_in(json.loads(params["audit_devices"])) if params["audit_devices"] else None
+    for warning in job.examine_audit(target, wanted, params["cluster_shares_file"] or "") if target else ():
+        module.warn(warning)
     if job.unproven:
         module.warn(job.unproven)
     if not params["force"]:
@@ -411,9 +438,11 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client) -> Non
             job.finish(leader)
     except RaftError as exc:
         exc.details.update({"changed": True} if sent else {})
-        if not job.backup_file:
+        exc.details.update({"opened": True} if job.opened else {})
+        advice = f". {job.audit_advice}" if job.audit_advice and isinstance(exc, TimedOut) else ""
+        if not job.backup_file and not advice:
             raise
-        text = f"{exc}; the state before the restore is in {job.backup_file}"
+        text = f"{exc}{job.backup_file and f'; the state before the restore is in {job.backup_file}'}{advice}"
         raise RaftError(text, **{**exc.details, "backup_file": job.backup_file}) from exc
     if job.revives_keys:
         module.warn("the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module raft_rekey")
@@ -461,6 +490,8 @@ def main() -> None:
             "backup_dir": {"type": "path"},
             "convert": {"type": "bool", "default": False},
             **conversion.SPEC,
+            "audit_devices": {"type": "json", "no_log": True},
+            "cluster_shares_file": {"type": "path"},
             "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
             "allow_ephemeral": {"type": "bool", "default": False},
         },

@@ -14,9 +14,18 @@ description:
   - After an upgrade, servers keep writing the data format of the previous version, so that each of them can be rolled back. This module
     switches the cluster to the newest format that all of its servers can read. Versions that cannot read that format no longer start
     afterwards.
+  - New API paths can fall under the wildcards of stored policies. The module reports each policy that gains a right. If the holders of
+    one could get other policies with it, and could not before, the upgrade stays unfinished until you narrow or accept that policy.
   - This applies only to holdfast. On OpenBao and Vault, the module does nothing.
 author:
   - The holdfast developers (@holdfast)
+options:
+  accept_policies:
+    description: The policies whose holders may become able to get other policies.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
 extends_documentation_fragment:
   - holdfast.raft._attributes.full
   - holdfast.raft._attributes.actiongroup_raft
@@ -46,13 +55,51 @@ servers:
   returned: success
   type: dict
   sample: {n1: 1, n2: 1, n3: 1}
+policies:
+  description: The stored policies that gain a right when the upgrade is finished, with their rules and what those allow.
+  returned: if there are any
+  type: list
+  elements: dict
+  version_added: 0.4.0
+  sample: [{name: all, can_grant_policies: true, rules: [{path: "*", allows: [update on identity/entity]}]}]
+waiting_for:
+  description: The policies that keep the upgrade unfinished until they are narrowed or accepted.
+  returned: with RV(policies)
+  type: list
+  elements: str
+  version_added: 0.4.0
+  sample: [all]
+report:
+  description: The same as lines of text, with the next step.
+  returned: with RV(policies)
+  type: list
+  elements: str
+  version_added: 0.4.0
+  sample: ["finishing the upgrade gives the policy all new rights:", "  the rule for * allows read on identity/entity/id/:id"]
 """
+
+import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, authorised
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound
+
+
+def _report(policies: t.Sequence[t.Mapping[str, t.Any]], waiting: t.Sequence[str]) -> list[str]:
+    lines = []
+    for policy in policies:
+        risk = ", with which its holders can get other policies" if policy["can_grant_policies"] else ""
+        lines.append(f"finishing the upgrade gives the policy {policy['name']} new rights{risk}:")
+        lines += [f"  the rule for {rule['path']} allows {rule['summary']}" for rule in policy["rules"]]
+    if waiting:
+        risky = ",".join(policy["name"] for policy in policies if policy["can_grant_policies"])
+        lines.append(
+            f"the upgrade stays unfinished because of {', '.join(waiting)}, and everything works as before. Narrow those rules, or add "
+            f"rules that deny the new paths. To accept them, set holdfast_accept_policies={risky}"
+        )
+    return lines
 
 
 def finish(module: AnsibleModule) -> dict[str, object]:
@@ -64,14 +111,23 @@ def finish(module: AnsibleModule) -> dict[str, object]:
     before, after = int(found["format"]), max(int(found["format"]), int(found["next_format"]))
     if after > before or module.check_mode:
         authorised(leader, "update", "upgrade", certain=False)
+    policies = leader.get(f"{RAFT}/upgrade?policies=true").data.get("policies", []) if after > before else []
+    accepted = {name.lower() for name in module.params["accept_policies"]}
+    waiting = [policy["name"] for policy in policies if policy["can_grant_policies"] and policy["name"] not in accepted]
+    widened = {"policies": policies, "waiting_for": waiting, "report": _report(policies, waiting)} if policies else {}
+    if waiting:
+        after = before
+        if not module.check_mode:
+            _module.warn(module, f"The upgrade was not finished. Narrow or accept these policies first: {', '.join(waiting)}")
     if after > before and not module.check_mode:
         leader.put(f"{RAFT}/upgrade", {})
         after = int(leader.get(f"{RAFT}/upgrade").data["format"])
-    return {**_module.changes({"format": before}, {"format": after}), "format": after, "servers": found["servers"]}
+    return {**_module.changes({"format": before}, {"format": after}), "format": after, "servers": found["servers"], **widened}
 
 
 def main() -> None:
-    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication()}, supports_check_mode=True)
+    options = {"accept_policies": {"type": "list", "elements": "str", "default": []}}
+    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True)
     _module.run(module, finish)
 
 

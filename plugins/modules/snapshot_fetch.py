@@ -8,9 +8,10 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: snapshot_fetch
-short_description: Fetch a scheduled snapshot from its target to the controller
+short_description: Internal. Fetch a scheduled snapshot from its target to the controller
 version_added: 0.3.0
 description:
+  - Internal. This is a step of the playbook C(holdfast.raft.restore).
   - Chooses one of the snapshots that M(holdfast.raft.snapshot_job) has stored, downloads it on the host, and copies it to the controller.
     The controller needs no access to the target.
   - Compares the file with its stored checksum on the host and again on the controller. Memory use does not depend on its size.

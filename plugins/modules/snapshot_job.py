@@ -61,6 +61,13 @@ options:
     description: Store a snapshot even if none is due. That always happens when the target or its credentials have changed.
     type: bool
     default: false
+  replaces:
+    description:
+      - With O(snapshot_now), the ID that the cluster had while it was empty, before a migration.
+      - The snapshots with that ID are marked at the target, and no longer count for C(latest).
+    type: str
+    default: ""
+    version_added: 0.4.0
   state:
     description:
       - V(present) installs the job.
@@ -140,6 +147,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
             "metrics_dir": {"type": "str"},
         },
     },
+    "replaces": {"type": "str", "default": ""},
     "snapshot_now": {"type": "bool", "default": False},
     "state": {"type": "str", "choices": ["present", "absent", "ended"], "default": "present"},
     "cluster_urls": {"type": "list", "elements": "str", "default": []},
@@ -174,7 +182,7 @@ def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any
         module.warn(
             f"{schedule.directory} is on the host's root file system, so its snapshots are lost with the host. Mount a shared one there"
         )
-    installation.run(snapshot=moved or params["snapshot_now"])
+    installation.run(snapshot=moved or params["snapshot_now"], replaces=params["replaces"])
     return {"leader": serves and bool(settings.api("").request("GET", "sys/leader").get("is_self"))}
 
 

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: snapshot_token
-short_description: Create a token that may only save snapshots
+short_description: Internal. Create a token that may only save snapshots
 version_added: 0.3.0
 description:
+  - Internal. This is a step of the playbook C(holdfast.raft.snapshot_schedule).
   - Writes the policy C(holdfast-snapshot), enables the KV mount C(holdfast/) for the record of the scheduled snapshots, and creates a
     periodic orphan token with only that policy.
   - M(holdfast.raft.snapshot_job) calls this module. Every call creates a new token and returns it, so use C(no_log).
@@ -26,11 +27,15 @@ options:
   host:
     description: The host that will use the token. It becomes part of the token's display name.
     type: str
-    required: true
   policy:
     description: The rules of the policy C(holdfast-snapshot).
     type: str
-    required: true
+  state:
+    description: V(created) needs O(host) and O(policy). V(checked) only warns if C(holdfast/) is a mount of your own.
+    type: str
+    choices: [created, checked]
+    default: created
+    version_added: 0.4.0
 seealso:
   - module: holdfast.raft.snapshot_job
 """
@@ -55,17 +60,18 @@ client_token:
   sample: s.0123456789abcdefghijklmn
 """
 
+import contextlib
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Entry
-from ansible_collections.holdfast.raft.plugins.module_utils._config.run import Run
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Configuration, Entry
+from ansible_collections.holdfast.raft.plugins.module_utils._config.namespaces import Namespace
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Refused
 
 POLICY = "holdfast-snapshot"
 PERIOD = "768h"
@@ -74,7 +80,7 @@ PERIOD = "768h"
 def prepare(leader: Client, policy: str, check_mode: bool) -> list[dict[str, str]]:
     """Put the mount and the policy in place, and return the diff."""
     mount = Entry(f"sys/mounts/{record.MOUNT}", {"type": "kv-v1"})
-    job = Run(leader, Waiter(0), [mount, Entry(f"{POLICIES}/{POLICY}", {"policy": policy})])
+    job = Namespace(leader, Waiter(0), Configuration([mount, Entry(f"{POLICIES}/{POLICY}", {"policy": policy})]))
     try:
         changes = job.plan()
     except Refused as exc:
@@ -82,12 +88,30 @@ def prepare(leader: Client, policy: str, check_mode: bool) -> list[dict[str, str
             f"scheduled snapshots need the path {record.MOUNT}/ for a KV version 1 mount. Move the mount that is there"
         ) from exc
     if not check_mode:
-        job.apply(changes)
+        job.write()
     return [change.diff() for change in changes]
+
+
+def is_users_mount(leader: Client) -> bool:
+    """Return whether the mount for the job's record exists and holds something else. A denied request counts as no."""
+    with contextlib.suppress(Forbidden, NotFound):
+        mount = leader.get("sys/mounts").data.get(f"{record.MOUNT}/")
+        if mount is None or mount["type"] not in _kv.ENGINES or _kv.version(mount) != 1:
+            return mount is not None
+        keys = leader.get(f"{record.MOUNT}/?list=true").data["keys"]
+        return [f"{record.MOUNT}/{key}" for key in keys] != [record.PATH] or not record.Record.parse(leader.get(record.PATH).data).every
+    return False
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     leader, params = _module.cluster_of(module).leader(), module.params
+    if params["state"] == "checked":
+        if is_users_mount(leader):
+            module.warn(
+                f"{record.MOUNT}/ is a mount of your own, and the policies holdfast-status and holdfast-snapshot give access to "
+                f"{record.PATH}, where scheduled snapshots keep their record. Move your mount, or keep no secret at that path"
+            )
+        return {"changed": False, "client_token": ""}
     wanted = {"policies": [POLICY], "no_default_policy": True, "period": PERIOD, "display_name": f"snapshot-{params['host']}"}
     try:
         try:
@@ -110,9 +134,11 @@ def main() -> None:
         argument_spec={
             **_module.connection(),
             **_module.authentication(),
-            "host": {"type": "str", "required": True},
-            "policy": {"type": "str", "required": True},
+            "host": {"type": "str"},
+            "policy": {"type": "str"},
+            "state": {"type": "str", "choices": ["created", "checked"], "default": "created"},
         },
+        required_if=[("state", "created", ("host", "policy"))],
         supports_check_mode=True,
     )
     _module.run(module, run)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A runner that executes each scenario in its own namespaces and prints the durations.
 
-    python -m hosts [--where-possible] [SCENARIO ...]
+    python -m hosts [--ci] [SCENARIO ...]
 
-With `--where-possible`, it is not a failure if this system cannot start machines. A scenario's processes, mounts and networks disappear
-with its namespaces, even if it fails or is killed.
+`--ci` selects the scenarios that have `ci: true`, and skips them if this system cannot start machines. A scenario's processes, mounts and
+networks disappear with its namespaces, even if it fails or is killed.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from .lab import OURS
 from .packages import ROOT, prepare
 from .scenario import load, names
 
-LENIENT = "--where-possible"
+CI = "--ci"
 TOOLS = {"systemd-nspawn": "systemd-container", "debootstrap": "debootstrap", "ssh": "openssh-client", "ip": "iproute2"}
 # The first process in the new namespaces exits with this program, and its exit kills all the others.
 APART = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -59,11 +59,11 @@ def live_program(release: str) -> tuple[str, str]:
 
 
 def main(words: list[str]) -> int:
-    wanted, lenient = [word for word in words if word != LENIENT], LENIENT in words
+    wanted, ci = [word for word in words if word != CI], CI in words
     unknown = sorted(set(wanted) - set(names()))
     if unknown:
         sys.exit(f"there is no scenario {unknown[0]}; there are {', '.join(names())}")
-    scenarios = [load(name) for name in wanted or names()]
+    scenarios = [scenario for scenario in map(load, wanted or names()) if scenario.ci or not ci]
     lacking = missing() or without_images(set().union(*(scenario.suites for scenario in scenarios)))
     if lacking:
         for scenario in scenarios:
@@ -101,7 +101,7 @@ def main(words: list[str]) -> int:
                 cgroups.remove(place)
             outage = packages / f"{scenario.name}.outage"
             result = f"passed, longest outage {outage.read_text()}" if ended.returncode == 0 else "failed"
-            if ended.returncode == NO_MACHINES and lenient:
+            if ended.returncode == NO_MACHINES and ci:
                 result = "skipped, no machine can be started here"
             results.append(f"{scenario.name}: {result}, {time.monotonic() - began:.0f} s in all")
             print(results[-1], flush=True)

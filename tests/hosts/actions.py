@@ -3,19 +3,23 @@
 
 from __future__ import annotations
 
+import json
 import math
 import pathlib
 import re
+import runpy
 import subprocess
 import threading
 import time
 import typing as t
 
+import requests
+
 from .bucket import Bucket
 from .detector import Detector
 from .lab import NETWORK, OURS, Lab
 from .ledger import Span
-from .packages import THEIRS
+from .packages import ROOT, THEIRS
 from .waits import Waits
 
 
@@ -70,8 +74,29 @@ class Actions:
         - `next` or `broken`: a modified copy of the checkout
         - `live`: an OpenBao or Vault release file
         - `older`: an earlier version of that product
+        - `vault`: Vault, whichever product `live` is
         """
         self._lab.release, self._detector.fresh = name, name not in THEIRS
+
+    def succeed(self, cluster: str) -> None:
+        """Stop the clients, make the cluster the group `old`, and give the name of the cluster that later steps build and migrate to."""
+        self._detector.follow({})
+        self._saved["old"] = Span(time.monotonic(), math.inf)
+        self._lab.succeed(cluster)
+
+    def use(self, host: str) -> None:
+        """Fill the cluster through this host with every engine and auth method of tests/playbooks/used_vault.py."""
+        headers = {"X-Vault-Token": json.loads(self._lab.keys.read_text())["root_token"]}
+
+        def write(path: str, **body: t.Any) -> t.Any:
+            with requests.Session() as session:
+                session.trust_env, session.verify = False, str(self._lab.ca)
+                response = session.post(f"{self._lab.url(host)}/v1/{path}", json=body, headers=headers, timeout=60)
+            if not response.ok:
+                raise Unexpected(f"{path} was not written: {response.text}")
+            return response.json() if response.content else {}
+
+        runpy.run_path(str(ROOT / "tests" / "playbooks" / "used_vault.py"))["fill"](write)
 
     def controller(self, name: str) -> None:
         """Switch to the named controller. A new controller has no files, not even the keys or the CA."""
@@ -189,6 +214,8 @@ class Actions:
             self._saved[snapshot] = span
         elif playbook == "restore" and not fails:
             self._origin = (self._saved[variables.get("holdfast_restore_from", snapshot)], span)
+        elif playbook == "migrate" and not fails:
+            self._origin = (self._saved["old"], span)
         elif newborn and self._lab.keys.exists():
             self._detector.follow({})
             self._origin = (Span(0, 0), Span(play.began, time.monotonic()))

@@ -53,6 +53,8 @@ class Lab:
         self.members: list[str] = []  # The hosts in the inventory group.
         self.retired: list[str] = []
         self.variables: dict[str, t.Any] = {}  # Inventory variables.
+        self.cluster = CLUSTER
+        self.former: dict[str, t.Any] = {}  # The inventory group of the cluster that a migration leaves.
         self.controller = "first"
         self.release = THIS  # The server release that plays install.
         self._built = 0
@@ -75,6 +77,12 @@ class Lab:
         machine.start()
         return machine
 
+    def succeed(self, cluster: str) -> None:
+        """Put the members and their variables into the group `old`, and begin another cluster, which has no hosts yet."""
+        inventory = self._hosts()["all"]
+        self.former = {**inventory["children"][self.service], "vars": inventory["vars"]}
+        self.cluster, self.members = cluster, []
+
     def reboot(self, names: list[str]) -> None:
         """Reboot the machines simultaneously, and wait until all accept SSH logins."""
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -92,11 +100,11 @@ class Lab:
     @property
     def keys(self) -> pathlib.Path:
         """Return the path of this controller's file for the unseal keys and root token, which may not exist."""
-        return self.home / "init.json" if self.service != OURS else self.home / ".holdfast" / CLUSTER / "secrets" / "init.json"
+        return self.home / "init.json" if self.service != OURS else self.home / ".holdfast" / self.cluster / "secrets" / "init.json"
 
     @property
     def ca(self) -> pathlib.Path:
-        return self.home / "ca.pem" if self.service != OURS else self.home / ".holdfast" / CLUSTER / "pki" / "ca.pem"
+        return self.home / "ca.pem" if self.service != OURS else self.home / ".holdfast" / self.cluster / "pki" / "ca.pem"
 
     def url(self, name: str) -> str:
         return f"https://{self.machines[name].address}:8200"
@@ -156,9 +164,10 @@ class Lab:
             "ansible_become": True,
             "ansible_ssh_private_key_file": str(self._key),
             "ansible_ssh_common_args": "-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null",
-            "holdfast_cluster_name": CLUSTER,
+            "holdfast_cluster_name": self.cluster,
+            "server_archive": str(self.packages.archives[THIS]),
         }
-        children = {self.service: group(self.members)}
+        children = {self.service: group(self.members), **({"old": self.former} if self.former else {})}
         if self.service == OURS:
             common["holdfast_release" if self.release in THEIRS else "holdfast_node_archive"] = str(self.packages.archives[self.release])
             children["holdfast_retired"] = group(self.retired)

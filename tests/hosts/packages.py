@@ -21,8 +21,8 @@ from live_server import release as release_file
 # The platforms that holdfast_node detects on the images, in the format of build_archive.py.
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in (("cp311", "glibc2.36"), ("cp313", "glibc2.41")))
 THIS = "this"
-LIVE, OLDER = "live", "older"  # OpenBao or Vault release files.
-THEIRS = {LIVE, OLDER}
+LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.
+THEIRS = {LIVE, OLDER, VAULT}
 # Other server releases are made from the checkout by appending a line to this file.
 CHANGED = "src/holdfast/cli/server.py"
 RELEASES = {"next": "# the next release", "broken": 'raise SystemExit("this release is broken")'}

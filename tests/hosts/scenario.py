@@ -41,6 +41,7 @@ class Scenario:
     outage: float  # The maximum number of seconds without a successful write, unless a step overrides it.
     steps: list[Step]
     service: str = OURS  # For unmanaged OpenBao or Vault servers, the name of their unit, group and program.
+    ci: bool = False  # CI runs the scenario. `make gates` runs the others.
 
     @property
     def suites(self) -> set[str]:
@@ -54,7 +55,7 @@ class Scenario:
 
     @property
     def programs(self) -> set[str]:
-        """Return the OpenBao or Vault releases that the scenario needs: `live`, `older` or both."""
+        """Return the OpenBao or Vault releases that the scenario needs, out of `live`, `older` and `vault`."""
         return self.releases & THEIRS | ({LIVE} if self.service != OURS else set())
 
 

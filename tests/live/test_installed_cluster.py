@@ -117,6 +117,7 @@ def test_a_rolling_restart_loses_nothing(cluster: Installed) -> None:
     assert writer.written and set(writer.written) <= kept
 
 
+@pytest.mark.gate
 def test_a_server_failure_stops_a_rolling_restart(cluster: Installed) -> None:
     """The next server in line dies after the first restart. Restarting it must not hide the failure."""
     leader = cluster.leader()
@@ -139,7 +140,7 @@ def test_a_server_failure_stops_a_rolling_restart(cluster: Installed) -> None:
 def test_seal_and_unseal(cluster: Installed) -> None:
     assert cluster.play("seal", *limited(cluster, "holdfast-seal")).status == 0
     done = cluster.play("status")
-    assert (done.status, "unseal" in done.text) == (2, True)
+    assert (done.status, "holdfast.raft.unseal" in done.text) == (2, True), done.text
     assert cluster.play("unseal").status == 0
     cluster.settle()
     assert cluster.play("status").status == 0
@@ -169,7 +170,7 @@ def test_recovery_from_permanent_quorum_loss(cluster: Installed) -> None:
         if "docs/quorum-loss.md" in done.text:
             break
     assert (done.status, f"{lost} at {cluster.urls[lost]} is stopped" in done.text) == (2, True), done.text
-    assert "no leader until a quorum of voters is back. If that is impossible, see docs/quorum-loss.md" in done.text, done.text
+    assert "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)" in done.text, done.text
     cluster.systemctl("stop", left)
     unit = cluster.place / "units" / left
     (sample,) = blocks("json", "quorum-loss.md")

@@ -74,7 +74,8 @@ def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
     findings = run_module(raft_info.main, bao.options(*ALL))["findings"]
     stopped = [finding["remedy"] for finding in findings if finding["rule"] == "stopped"]
     assert len(stopped) == 2, findings
-    assert all("no leader until a quorum of voters is back. If that is impossible, see docs/quorum-loss.md" in text for text in stopped)
+    advice = "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+    assert all(advice in text for text in stopped)
 
     bao[THIRD].stop()
     alone = [{"id": THIRD, "address": bao[THIRD].address, "non_voter": False}]

@@ -70,7 +70,9 @@ class Drill:
         self.scratch, tools = home / "scratch", home / "bin"
         for directory in (self.scratch, tools):
             directory.mkdir(exist_ok=True)
-        (tools / "systemctl").write_text(f"#!/bin/sh\necho 'ExecStart={{ path={server.program} ; }}'\n")
+        (tools / "systemctl").write_text(
+            f"#!/bin/sh\necho 'ExecStart={{ path={server.program} ; argv[]=server -config={server.home}/server.json ; }}'\n"
+        )
         (tools / "systemctl").chmod(0o755)
         given = {
             "ansible_connection": "local",

@@ -66,6 +66,7 @@ class Pair:
 
     def __init__(self, place: pathlib.Path, old: Side, new: Side) -> None:
         self.place, self.old, self.new = place, old, new
+        self.environment = {"ANSIBLE_STDOUT_CALLBACK": "default", "PYTHONUNBUFFERED": "1"}
 
     def start(self, *arguments: str) -> subprocess.Popen[str]:
         shared = {
@@ -79,7 +80,7 @@ class Pair:
         return subprocess.Popen(
             [str(self.new.local.programs / COMMANDS[0][0]), *COMMANDS[0][1:3], *arguments],
             cwd=self.place,
-            env={**self.new.local.environment, "ANSIBLE_STDOUT_CALLBACK": "default", "PYTHONUNBUFFERED": "1"},
+            env={**self.new.local.environment, **self.environment},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

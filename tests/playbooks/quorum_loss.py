@@ -14,11 +14,12 @@ from local_cluster import LocalCluster
 
 CONFIRMED = ("-e", "holdfast_confirm=local")
 # The tasks at which a run is killed, each with the output line to wait for.
+RECOVERED = ("Make the survivor the only voter", "changed: [n")
 STEPS = [
     ("Stop and disable the servers", "changed: [n"),
     ("Move the data of the other servers aside", ""),
     ("Move the data of the other servers aside", "changed: [n"),
-    ("Make the survivor the only voter", "changed: [n"),
+    RECOVERED,
     ("Unseal the servers that have data", ""),
     ("Compare the membership with the plan", ""),
     ("Let every server join", "changed: [n"),

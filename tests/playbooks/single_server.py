@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import importlib
 import json
 import os
 import pathlib
@@ -76,6 +77,25 @@ def transit_seal(program: str, home: pathlib.Path) -> t.Iterator[dict[str, str]]
         yield {"address": service.url, "token": service.token, "mount_path": "transit", "key_name": "unseal"}
 
 
+@contextlib.contextmanager
+def kms_seal() -> t.Iterator[dict[str, str]]:
+    """Run moto's AWS KMS on loopback, and give the settings of a seal that uses it."""
+    server = importlib.import_module("moto.moto_server.threaded_moto_server").ThreadedMotoServer("127.0.0.1", 0, verbose=False)
+    server.start()
+    try:
+        seal = {
+            "endpoint": f"http://127.0.0.1:{server.get_host_and_port()[1]}",
+            "region": "eu-west-1",
+            "access_key": "a",
+            "secret_key": "b",
+        }
+        boto3 = importlib.import_module("boto3")
+        client = boto3.client("kms", seal["region"], endpoint_url=seal["endpoint"], aws_access_key_id="a", aws_secret_access_key="b")
+        yield {**seal, "kms_key_id": client.create_key()["KeyMetadata"]["KeyId"]}
+    finally:
+        server.stop()
+
+
 class SingleServer(Api):
     """A context manager for a server that is initialised with three keys and a threshold of two. `keys` is its key file."""
 
@@ -110,7 +130,9 @@ class SingleServer(Api):
         (self.home / "server.json").write_text(json.dumps(configuration))
         with (self.home / "log").open("wb") as log:
             command = [self.program, "server", f"-config={self.home / 'server.json'}"]
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, env={"HOME": str(self.home)})
+            self.process = subprocess.Popen(
+                command, stdout=log, stderr=log, env={"HOME": str(self.home), "AWS_EC2_METADATA_DISABLED": "true"}
+            )
         try:
             until(lambda: self.request("GET", "sys/seal-status").ok)
             kind = "recovery" if self.seal else "secret"

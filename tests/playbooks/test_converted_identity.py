@@ -176,10 +176,10 @@ def test_mfa_for_all_users_does_not_fail_the_proof(inward: tuple[SingleServer, S
 @live
 @gate
 @pytest.mark.parametrize("key", ["future/rule", "packer/future/buckets/1"])
-def test_an_unknown_record_of_the_identity_store_is_refused(inward: tuple[SingleServer, SingleServer], key: str) -> None:
+def test_an_unknown_record_of_the_identity_store_needs_consent(inward: tuple[SingleServer, SingleServer], key: str) -> None:
     old, _new = inward
     call(old, f"sys/raw/logical/{read(old, 'sys/mounts')['identity/']['uuid']}/{key}", {"value": "{}"})
-    assert "does not know, at logical/" in dry_run(old, "holdfast")["refusals"][0]
+    assert f"leave behind unknown-identity-{key.partition('/')[0]};" in dry_run(old, "holdfast")["refusals"][0]
 
 
 @live
@@ -320,8 +320,15 @@ def test_the_report_names_settings_with_which_logins_would_change(tmp_path: path
         for mount, config in settings.items():
             enable(server, mount, "kubernetes" if "kubernetes_host" in config else "oidc")
             call(server, f"auth/{mount}/config", config)
-        notes = " ".join(dry_run(server, "openbao")["notes"])
-    assert [mount for mount in settings if f"auth/{mount}/" not in notes] == ["complete"]
+        report = dry_run(server, "openbao")
+    assert {item["name"]: item["what"].rpartition(" ")[2] for item in report["left_behind"]} == {
+        "kubernetes-ca": "auth/no-ca/config.",
+        "oidc-client-secret": "auth/no-secret/config.",
+    }
+    assert report["changed_settings"] == [
+        {"name": "auth/no-issuer/config", "field": "issuer"},
+        {"name": "auth/no-secret/config", "field": "bound_issuer"},
+    ]
 
 
 @live

@@ -189,7 +189,7 @@ def test_what_holdfast_cannot_enforce_about_identity_stays_behind(tmp_path: path
         proof(old, "recorded", tmp_path / "inventory")
         path, keys = saved(old)
         path, report = accept_all(path, "holdfast", keys)
-        left = {item["name"] for item in report["left_behind"]} - {"agent-registry/"}
+        left = {item["name"] for item in report["left_behind"]}
         assert left == {"auth/by-type/", "auth/by-group/", "auth/odd/", "mfa", "identity-tokens"}
         assert [item["name"] for item in report["log_in_again"]] == ["auth/jwt/role/odd"]
         restore(new, old, path.read_bytes())
@@ -223,13 +223,39 @@ def test_template_values_that_could_widen_a_path_need_consent(tmp_path: pathlib.
 
 
 @live
-def test_an_unknown_record_refuses_the_conversion(tmp_path: pathlib.Path) -> None:
+def test_an_unknown_record_needs_consent(tmp_path: pathlib.Path) -> None:
     with SingleServer(LIVE, tmp_path, settings={"raw_storage_endpoint": True}) as server:
         call(server, "sys/raw/core/future/feature", {"value": "{}"})
         path, keys = saved(server)
     done = convert(path, "holdfast", keys)
-    assert done.returncode and "does not know, at core/future/feature" in done.stderr
+    assert done.returncode and "would leave behind unknown-core-future;" in done.stderr
     assert not pathlib.Path(f"{path}.holdfast").exists()
+    assert not convert(path, "holdfast", keys, "--leave-behind=unknown-core-future").returncode
+
+
+@live
+def test_a_used_server_needs_consent_only_for_its_mounts_and_keeps_its_lockouts(tmp_path: pathlib.Path) -> None:
+    with started(LIVE, tmp_path / "old") as old, started(HOLDFAST, tmp_path / "new") as new:
+        for path, body in {
+            "sys/mounts/pki": {"type": "pki"},
+            "pki/root/generate/internal": {"common_name": "ca", "key_type": "ec"},
+            "pki/roles/web": {"allow_any_name": True, "key_type": "ec", "ttl": "1h"},
+            "pki/issue/web": {"common_name": "web"},
+            "sys/auth/userpass": {"type": "userpass"},
+            "auth/userpass/users/ann": {"password": VALUE},
+            "auth/userpass/users/bob": {"password": VALUE},
+        }.items():
+            call(old, path, body)
+        for _attempt in range(6):
+            old.request("POST", "auth/userpass/login/ann", {"password": "wrong"})
+        call(old, "sys/seal")  # Vault stores its count of certificates when it seals.
+        old.unseal(old.shares())
+        snapshot, keys = saved(old)
+        snapshot, report = accept_all(snapshot, "holdfast", keys)
+        assert [item["name"] for item in report["left_behind"]] == ["pki/"]
+        assert "1 issuer, 1 key, 2 certificates, 1 role" in report["left_behind"][0]["what"]
+        restore(new, old, snapshot.read_bytes())
+        assert [new.request("POST", f"auth/userpass/login/{name}", {"password": VALUE}).ok for name in ("ann", "bob")] == [False, True]
 
 
 @live

@@ -16,7 +16,9 @@ pytestmark = pytest.mark.slow
 NEEDS = ("requests", "cryptography")
 
 
-@pytest.mark.parametrize("version", [min(checks.CORES, key=checks.number), max(checks.CORES, key=checks.number)])
+@pytest.mark.parametrize(
+    "version", [min(checks.CORES, key=checks.number), pytest.param(max(checks.CORES, key=checks.number), marks=pytest.mark.gate)]
+)
 def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archive: str) -> None:
     python = checks.python_for(version)
     if not python:

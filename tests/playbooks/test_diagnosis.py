@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import signal
 import subprocess
@@ -65,7 +66,7 @@ def test_a_healthy_cluster_raises_no_alarm(victim: Victim) -> None:
     victim.operator.follows(victim.operator.status()._replace(commands=[]))
     report = victim.operator.status()
     assert "is healthy, failure tolerance: 1" in report.text
-    assert not any(word in report.text for word in ("WARNING", "not checked")), report.text
+    assert not any(word in report.text for word in ("WARNING", "not checked", "back up", "next:")), report.text
 
 
 def test_a_server_that_crashed_is_unsealed(victim: Victim) -> None:
@@ -96,6 +97,7 @@ def test_a_server_without_file_descriptors_gets_more(victim: Victim) -> None:
     victim.operator.repairs("has run out of file descriptors")
 
 
+@gate  # The host scenario replace covers the repair in CI.
 def test_a_member_that_came_back_empty_joins_again(victim: Victim) -> None:
     host = victim.follower()
     victim.wipe(host)
@@ -183,18 +185,21 @@ def install_certificate(victim: Victim, host: str, days: int, place: pathlib.Pat
 def test_an_expiring_certificate_is_replaced(victim: Victim, tmp_path: pathlib.Path) -> None:
     install_certificate(victim, "n2", 3, tmp_path / "short")
     victim.supervisor("reload", "n2")
-    victim.operator.finds("the certificate of n2 ")
+    assert victim.operator.status().healthy, "most of its lifetime is left"
     assert victim.operator.status("-e", "holdfast_certificate_days=2").healthy
-    victim.operator.repairs("expires on")
+    victim.operator.follows(victim.operator.finds("the certificate of n2 ", "-e", "holdfast_certificate_days=14"))
+    assert victim.operator.status("-e", "holdfast_certificate_days=14").healthy
 
 
 @gate
 def test_a_new_certificate_is_loaded(victim: Victim, tmp_path: pathlib.Path) -> None:
     install_certificate(victim, "n2", 3, tmp_path / "short")
     victim.supervisor("reload", "n2")
-    victim.operator.finds("the certificate of n2 ")
+    limit = ("-e", "holdfast_certificate_days=14")
+    victim.operator.finds("the certificate of n2 ", *limit)
     install_certificate(victim, "n2", 90, tmp_path / "long")
-    victim.operator.repairs("has not loaded its new certificate")
+    victim.operator.follows(victim.operator.finds("has not loaded its new certificate", *limit))
+    assert victim.operator.status(*limit).healthy
     for ending in ("pem", "key"):  # Later builds would refuse to replace it with the controller's older one.
         shutil.copyfile(tmp_path / "long" / f"n2.{ending}", victim.root / "pki" / f"n2.{ending}")
 
@@ -232,6 +237,28 @@ def test_a_blocked_audit_log_is_reopened(victim: Victim) -> None:
     victim.supervisor("reload", leader)
     try:
         report = victim.operator.finds("audit log")
+    finally:
+        log.rmdir()
+    victim.operator.follows(report)
+
+
+@gate
+def test_a_cluster_without_an_active_server_is_not_healthy(victim: Victim) -> None:
+    """Without its audit log, an elected OpenBao or Vault never becomes active. holdfast does, and rejects every request."""
+    log = pathlib.Path(victim.cluster.variables["holdfast_audit"][0]["options"]["file_path"])
+    leader, live = victim.leader(), product(victim) != "holdfast"
+    cause = "post-unseal setup failed" if live else "audit log"
+    log.unlink()
+    log.mkdir()
+    try:
+        for host in HOSTS:  # holdfast would refuse to start without its audit log.
+            os.kill(victim.cluster.pid(host), signal.SIGKILL if live and host == leader else signal.SIGHUP)
+        if live:
+            wait_for(lambda: victim.api("GET", "sys/seal-status", host=leader).json()["sealed"])
+            unseal = victim.operator.types(shlex.join(victim.cluster.command("unseal", "-e", "holdfast_wait_timeout=25")))
+            assert (unseal.returncode, cause in unseal.stdout) == (2, True), unseal.stdout
+        report = victim.operator.finds(cause)
+        assert "not checked" not in report.text
     finally:
         log.rmdir()
     victim.operator.follows(report)

@@ -9,7 +9,6 @@ import hashlib
 import json
 import os
 import pathlib
-import platform
 import shutil
 import signal
 import socket
@@ -22,11 +21,13 @@ import zipfile
 import live_server
 import psycopg
 import pytest
+from archives import faulty_archive, release_0_2_archive
 from drills import SECRETS, VALUE, Drill, descendants, fill, is_running, needs_bwrap, save
 from local_cluster import ROOT, LocalCluster, build_archive
 from local_database import PASSWORD, Postgres, programs
+from manual import LIVE_GATE
 from scheduled import ScheduledJob, needs_rclone
-from single_server import HOLDFAST, SingleServer, transit_seal, until
+from single_server import HOLDFAST, Api, SingleServer, kms_seal, transit_seal, until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
 
@@ -34,12 +35,10 @@ pytestmark = [pytest.mark.slow, needs_bwrap, needs_rclone]
 gate = pytest.mark.gate
 LIVE = os.environ.get("BAO_BIN", "")
 IS_VAULT = LIVE.endswith("vault")
-LIVE_GATE = [pytest.param(LIVE, marks=[pytest.mark.live, gate], id="live")] if LIVE else []
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]
 WITH_STATIC_SEAL = PRODUCTS[:1] if IS_VAULT else PRODUCTS
 any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])  # The product makes no difference.
 needs_live = pytest.mark.skipif(not LIVE, reason="no BAO_BIN names the program of an OpenBao or a Vault")
-RELEASE_0_2 = "1c3d46d0"
 
 
 @pytest.fixture(scope="module", params=PRODUCTS)
@@ -169,18 +168,35 @@ def test_a_static_seal_needs_its_key_and_the_recovery_keys(program: str, tmp_pat
 @gate
 @pytest.mark.live
 @needs_live
-def test_only_the_archive_is_verified_for_a_key_service(tmp_path: pathlib.Path) -> None:
-    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(LIVE, tmp_path / "server", {"transit": seal}) as server:
+@pytest.mark.parametrize("program", [HOLDFAST, LIVE], ids=["holdfast", "live"])
+def test_a_transit_seal_is_used_while_its_service_runs(tmp_path: pathlib.Path, program: str) -> None:
+    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(program, tmp_path / "server", {"transit": seal}) as server:
+        fill(server)
         snapshot = save(server, tmp_path / "a.snap")
+        drill = Drill(server, tmp_path, "-vvv", holdfast_snapshot_file=snapshot, holdfast_seal=None)  # Only the host knows the seal.
+        assert drill.report()["counts"]["secrets"] == SECRETS
+        assert seal["token"] not in drill.output
+        keys = Api(seal["address"], seal["token"])
+        keys.request("POST", "transit/keys/unseal/rotate").raise_for_status()
+        keys.request("POST", "transit/keys/unseal/config", {"min_decryption_version": 2}).raise_for_status()
+        assert "cannot decrypt the snapshot" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("failed")["reason"]
     server.keys.unlink()
-    assert (
-        "the seal transit needs a key service" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("archive_only")["reason"]
-    )
+    assert "cannot be reached" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("archive_only")["reason"]
     snapshot.write_bytes(snapshot.read_bytes()[:-20])
     Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("failed")
 
 
-@gate
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_a_snapshot_with_the_seal_awskms_is_restored(tmp_path: pathlib.Path, program: str) -> None:
+    with kms_seal() as seal, contextlib.ExitStack() as stack:
+        if program == LIVE and not IS_VAULT and b"TrentService" not in pathlib.Path(LIVE).read_bytes():
+            pytest.skip("this OpenBao was built without the seal awskms")
+        server = stack.enter_context(SingleServer(program, tmp_path / "server", {"awskms": seal}))
+        fill(server)
+        assert Drill(server, tmp_path, holdfast_snapshot_file=save(server, tmp_path / "a.snap")).report()["counts"]["secrets"] == SECRETS
+
+
+@pytest.mark.promise("a refused drill fails")
 @any_product
 def test_a_snapshot_that_is_too_large_is_not_even_downloaded(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
     os.truncate(store(server, tmp_path, schedule), 1 << 40)
@@ -323,14 +339,17 @@ def postgres() -> t.Iterator[Postgres]:
 @pytest.mark.live
 @needs_live
 def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(postgres: Postgres, tmp_path: pathlib.Path) -> None:
-    """The real server is stopped before the leases end. It removes the users once it is back, so the copy would have done so too."""
+    """The real server is stopped before the leases end. It removes the users once it is back, so the copy would have done so too.
+
+    The seal gives the sandbox a relay, which must not help the copy to reach the database.
+    """
 
     def users() -> int:
         with psycopg.connect(postgres.url()) as connection:
             return len(connection.execute("SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'").fetchall())
 
     lease, log = 10, tmp_path / "audit.log"
-    with SingleServer(LIVE, tmp_path / "server") as server:
+    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(LIVE, tmp_path / "server", {"transit": seal}) as server:
         enable_audit(server, "file", file_path=str(log))
         fill(server)
         server.request("POST", "sys/mounts/database", {"type": "database"}).raise_for_status()
@@ -354,22 +373,12 @@ def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(postgr
         until(lambda: not users())
 
 
-def holdfast_archive(home: pathlib.Path) -> str:
-    """Build a holdfast archive from the sources in `home`."""
-    command = [sys.executable, str(home / "roles" / "holdfast_node" / "files" / "build_archive.py"), "--source", str(home / "node")]
-    target = f"cp3{sys.version_info[1]}-{platform.machine()}-{''.join(platform.libc_ver())}"
-    return str(json.loads(subprocess.check_output([*command, "--target", target, "--cache", str(home / "cache")]))["path"])
-
-
 @gate
 @any_product
 @pytest.mark.parametrize(("name", "reason"), [("core/keyring", "failed on it"), ("logical/", "these secrets differ: one/a, ")])
 def test_a_holdfast_that_cannot_read_the_data_fails(server: SingleServer, tmp_path: pathlib.Path, name: str, reason: str) -> None:
-    for part in ("node", "roles"):
-        shutil.copytree(ROOT / part, tmp_path / part, ignore=shutil.ignore_patterns("tests", ".*", "__pycache__"))
-    for path in (tmp_path / "node" / "src").rglob("*.py"):
-        path.write_text(path.read_text().replace(f'"{name}', f'"other-{name}'))
-    given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_node_archive": holdfast_archive(tmp_path)}
+    archive = faulty_archive(tmp_path, f'"{name}', f'"other-{name}')
+    given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_node_archive": archive}
     report = Drill(server, tmp_path, **given).report("failed")
     assert report["reason"].startswith("the snapshot is good, but the upgrade")
     assert reason in report["reason"]
@@ -402,15 +411,6 @@ def test_an_upgrade_of_vault_is_rehearsed(tmp_path: pathlib.Path) -> None:
     release.unlink()
     assert (report["version"], report["upgrade"]["version"]) == (live_server.OLDER, live_server.VERSION)
     assert "mount agent-registry/" in report["upgrade"]["added"]
-
-
-def release_0_2_archive(home: pathlib.Path) -> str:
-    """Build the archive of holdfast 0.2.0 from this checkout's history."""
-    sources = subprocess.run(["git", "archive", RELEASE_0_2, "node", "roles"], cwd=ROOT, capture_output=True, check=False)
-    if sources.returncode:
-        pytest.skip("this checkout lacks the history with the release 0.2.0")
-    subprocess.run(["tar", "-x", "-C", home], input=sources.stdout, check=True)
-    return holdfast_archive(home)
 
 
 @gate

@@ -74,12 +74,14 @@ def test_build_creates_three_voters(cluster: LocalCluster) -> None:
     for name in ("n1", "n2", "n3"):
         assert cluster.url(name) in recap.output
     assert_no_secret(cluster, recap.output)
-
-
-def test_the_next_steps_printed_by_build_work(cluster: LocalCluster) -> None:
-    """The printed commands are run verbatim."""
+    assert_the_next_steps_work(recap.output)
     shown = cluster.play("status").output
     assert_no_secret(cluster, shown)
+    assert "&& holdfast status" not in shown, "a healthy cluster's status asks for nothing"
+
+
+def assert_the_next_steps_work(shown: str) -> None:
+    """Run the printed commands verbatim."""
     lines = [line.strip() for line in shown.splitlines()]
     command = next(line for line in lines if line.startswith(". ") and line.endswith(" && holdfast status"))
     listed = subprocess.run(["sh", "-ec", f"{command}; holdfast operator raft list-peers"], capture_output=True, text=True, check=False)

@@ -92,6 +92,7 @@ def test_a_collection_installed_from_git_builds_a_cluster(repository: pathlib.Pa
     assert installed_files(project) == installed_files(tmp_path)
 
 
+@pytest.mark.gate  # The host scenarios in CI install the artefact too.
 def test_a_collection_installed_from_the_artefact_builds_a_cluster(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
     """The controller is the environment that `make dist` sets up: it has Ansible and no development tools."""
     clone, target = tmp_path / "clone", f"cp3{sys.version_info.minor}-{platform.machine()}-glibc2.28"

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that kill a playbook at various points. The next run must finish the work, and the run after that must change nothing."""
+"""Tests that kill a playbook at various points. The next run must finish the work, and the run after that must change nothing.
+
+test_size.py interrupts the first build.
+"""
 
 from __future__ import annotations
 
@@ -48,24 +51,6 @@ def killed_at(cluster: LocalCluster, task: str, playbook: str, *arguments: str, 
     return status != 0
 
 
-POINTS: list[tuple[str, str]] = [
-    ("Manage the CA and the certificates", "changed: [n"),
-    ("Ensure that the node's state is present", ""),
-    ("Ensure that the node's state is present", "changed: [n"),
-    ("Initialise the first server", "changed: [n1"),
-    ("Let every server join", "changed: [n2"),
-    ("Wait until all of them vote", ""),
-]
-
-
-def test_build_resumes_after_being_killed_at_each_point(cluster: LocalCluster) -> None:
-    killed = [killed_at(cluster, task, "build", after=after) for task, after in POINTS]
-    assert killed.count(True) >= len(POINTS) - 2
-    cluster.play("build")
-    assert cluster.members() == {"n1": True, "n2": True, "n3": True}
-    assert cluster.play("build").changed == 0
-
-
 def serial_served(cluster: LocalCluster, name: str) -> str:
     """Return the certificate that a server's listener presents, as PEM."""
     host, port = cluster.url(name).removeprefix("https://").split(":")
@@ -77,7 +62,7 @@ def test_a_run_killed_before_loading_a_new_certificate_is_resumed(cluster: Local
     issued = cluster.ca_cert.parent / "n1.pem"
     before = serial_served(cluster, "n1")
     issued.unlink()
-    assert killed_at(cluster, "Ensure that the node's state is present", "build")
+    assert killed_at(cluster, "Install, configure and start the server", "build")
     written = ssl.PEM_cert_to_DER_cert(issued.read_text())
     # Simulate a module that was killed after copying the file.
     (cluster.state / "cluster" / "etc" / "n1" / "tls.pem").write_bytes(issued.read_bytes())

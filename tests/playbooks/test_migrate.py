@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -10,9 +12,14 @@ import shutil
 import typing as t
 
 import live_server
+import psycopg
 import pytest
+import used_vault
+from archives import release_0_2_archive
+from drills import needs_bwrap
+from local_database import PASSWORD, Postgres, programs
 from migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
-from test_drill import release_0_2_archive
+from single_server import transit_seal
 
 Clusters = t.Callable[..., Pair]
 ONE_KEY = {"holdfast_secret_shares": 1, "holdfast_secret_threshold": 1}
@@ -36,8 +43,6 @@ def clusters(tmp_path: pathlib.Path, archive: str) -> t.Iterator[Clusters]:
     def describe(old: str, new: str, servers: int = 1, **of_old: t.Any) -> Pair:
         sides.append(Side(tmp_path, "old", program(old), servers, archive, **of_old))
         sides.append(Side(tmp_path, "holdfast", program(new), servers, archive))
-        if (old, new) == ("vault", "bao"):
-            sides[1].variables["holdfast_leave_behind"] = "agent-registry/"  # Vault 2 has this mount from the start.
         return Pair(tmp_path, *sides)
 
     yield describe
@@ -49,7 +54,9 @@ def clusters(tmp_path: pathlib.Path, archive: str) -> t.Iterator[Clusters]:
 def test_the_page_moves_a_cluster_to_holdfast_and_back(clusters: Clusters) -> None:
     pair = clusters("live", "holdfast")
     pair.build()
-    assert "moves: " in pair.run(*CHECK)
+    said = pair.run(*CHECK)
+    assert "moves: " in said
+    assert "equal in a copy that holdfast has opened" in said or not shutil.which("bwrap")
     assert not (pair.new.home / "migration").exists()
     said = pair.run(*MOVE, "-vvv")
     assert "equal in both clusters" in said
@@ -74,6 +81,18 @@ def test_a_move_to_servers_that_need_a_restart(clusters: Clusters, old: str, new
 
 @pytest.mark.live
 @pytest.mark.gate
+@needs_bwrap
+def test_a_move_with_a_transit_seal_is_tried_on_a_copy(clusters: Clusters, tmp_path: pathlib.Path) -> None:
+    with transit_seal(program("live"), tmp_path / "service") as seal:
+        pair = clusters("vault", "bao", holdfast_seal={"transit": seal})
+        pair.new.variables["holdfast_seal"] = {"transit": seal}
+        pair.build()
+        assert "equal in a copy that OpenBao has opened" in pair.run(*MOVE)
+        pair.assert_serving(pair.new)
+
+
+@pytest.mark.live
+@pytest.mark.gate
 def test_the_traps_of_vault_to_openbao_are_refused(clusters: Clusters, tmp_path: pathlib.Path) -> None:
     (tmp_path / "plugins").mkdir(0o700)
     (tmp_path / "plugins" / "own").touch(0o700)
@@ -86,9 +105,60 @@ def test_the_traps_of_vault_to_openbao_are_refused(clusters: Clusters, tmp_path:
     assert [name for name in ("own-plugin", "listener", "holdfast_leave_behind=") if name not in said] == []
     pair.old.call("DELETE", "sys/plugins/catalog/secret/own-plugin")
     pair.old.call("DELETE", "sys/policies/acl/listener")
-    pair.run(*MOVE, "-e", "holdfast_leave_behind=consul/,agent-registry/")
+    pair.run(*MOVE, "-e", "holdfast_leave_behind=consul/")
     pair.assert_serving(pair.new)
     assert "consul/" not in pair.new.call("GET", "sys/mounts")["data"]
+
+
+def findings(said: str) -> set[str]:
+    return set(re.findall(r"differs: (\S+) \(", said))
+
+
+@pytest.mark.live
+@pytest.mark.gate
+@needs_bwrap
+def test_a_used_vault_moves_only_with_consent(clusters: Clusters, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+    if programs() is None:
+        pytest.skip(Postgres.missing)
+    pair = clusters("vault", "bao", **ONE_KEY)
+    pair.build()
+    write, pid = functools.partial(pair.old.call, "POST"), pair.old.local.pid("old1")
+    with contextlib.closing(Postgres()) as postgres, used_vault.key_set() as url:
+        with psycopg.connect(postgres.url()) as connection:
+            connection.execute("CREATE ROLE weekly LOGIN; CREATE ROLE daily LOGIN")
+        used_vault.fill(write)
+        used_vault.add_what_openbao_lacks(write, url)
+        address = f"host=127.0.0.1 sslmode=require port={postgres.port} user=holdfast password={PASSWORD} dbname=postgres"
+        write("database/config/real", plugin_name="postgresql-database-plugin", connection_url=address, allowed_roles="*")
+        write("database/static-roles/weekly", db_name="real", username="weekly", rotation_schedule="0 3 * * SAT")
+        write("database/static-roles/daily", db_name="real", username="daily", rotation_period="24h")
+        schedule = {"database/static-roles/weekly:rotation_schedule"}
+        others = used_vault.DECLARED | used_vault.ONLY_IN_A_COPY | {used_vault.NEEDS_A_DATABASE}
+
+        with monkeypatch.context() as limited:  # A host that allows no sandbox.
+            (tmp_path / "bwrap").write_text("#!/bin/sh\necho 'bwrap: No permissions to create new namespace' >&2; exit 1\n")
+            (tmp_path / "bwrap").chmod(0o755)
+            limited.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+            said = pair.run(*CHECK, fails=True)
+        assert (findings(said), "which is weaker" in said) == (used_vault.DECLARED | schedule, True)
+
+        accepted = ("-e", f"holdfast_leave_behind={','.join(others)}")
+        said = pair.run(*MOVE, *accepted, fails=True)
+        assert (findings(said), "agent-registry" in said) == (others | schedule, False)
+        assert "would lose or change database/static-roles/weekly:rotation_schedule. Name" in said
+        assert pair.old.local.pid("old1") == pid
+
+        pair.old.call("DELETE", "database/static-roles/weekly")
+        job = {"policies": ["holdfast-snapshot"], "no_default_policy": True}
+        write("sys/policies/acl/holdfast-snapshot", policy='path "sys/storage/raft/snapshot" { capabilities = ["read"] }')
+        accessors = [
+            write("auth/token/create-orphan", **job, display_name=f"snapshot-{host}")["auth"]["accessor"] for host in ("old1", "b")
+        ]
+        pair.run(*MOVE, *accepted)
+        assert [accessor in pair.new.call("LIST", "auth/token/accessors")["data"]["keys"] for accessor in accessors] == [False, True]
+        pair.new.call("POST", "database/rotate-role/daily")
+        assert "has changed the passwords of database/static-roles/daily, so" in pair.run(*BACK)
+        write("database/rotate-role/daily")
 
 
 @pytest.mark.live
@@ -99,10 +169,17 @@ def test_a_killed_run_goes_on(clusters: Clusters, old: str, new: str, servers: i
     pair.build()
     pair.kill("Stop servers", *MOVE)
     pair.old.call("POST", "app/data/late", data={"v": "late"})
-    for at in ("Fill the new cluster", "Prove the move", "Compare the two clusters", "End the migration"):
+    for at in (
+        "Fill the new cluster",
+        "Prove the move",
+        "Compare the two clusters",
+        *(["Start the server"] * (servers > 1)),
+        "End the migration",
+    ):
         pair.kill(at, *MOVE)
     pair.run(*MOVE)
     pair.assert_serving(pair.new)
+    assert pair.new.local.members() == dict.fromkeys(pair.new.hosts, True)
     assert pair.new.call("GET", "app/data/late")["data"]["data"] == {"v": "late"}
     for at in ("Choose the cluster that serves", "End the migration"):
         pair.kill(at, *BACK)
@@ -111,13 +188,20 @@ def test_a_killed_run_goes_on(clusters: Clusters, old: str, new: str, servers: i
 
 
 @pytest.mark.live
-@pytest.mark.gate
-@pytest.mark.parametrize(("old", "new"), [("holdfast", "live"), ("live", "holdfast"), ("vault", "bao")])
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        pytest.param("holdfast", "live", marks=pytest.mark.promise("a failed move goes back")),
+        pytest.param("live", "holdfast", marks=pytest.mark.gate),
+        pytest.param("vault", "bao", marks=pytest.mark.gate),
+    ],
+)
 def test_a_difference_puts_the_old_cluster_back(clusters: Clusters, old: str, new: str) -> None:
     pair = clusters(old, new, **ONE_KEY)
     pair.build()
-    pair.kill("Fill the new cluster", *MOVE)
-    assert "is still empty" in pair.run(*BACK)
+    if old != "holdfast":  # The products make no difference before the restore, and CI has the same case with fakes.
+        pair.kill("Fill the new cluster", *MOVE)
+        assert "is still empty" in pair.run(*BACK)
     pair.kill("Compare the two clusters", *MOVE)
     pair.new.call("POST", "app/data/a", data={"v": "changed"})
     said = pair.run(*MOVE, fails=True)
@@ -192,7 +276,7 @@ def test_restore_converts_only_with_consent(clusters: Clusters) -> None:
     assert "holdfast_convert=true" in said
     assert "left behind: transit/" in said
     said = pair.run(*restore, "-e", "holdfast_convert=true", fails=True)
-    assert re.search(r"holdfast_leave_behind=(agent-registry/,)?transit/\)", said)  # Vault 2 has the first mount from the start.
+    assert re.search(r"holdfast_leave_behind=transit/\)", said)
     assert "--leave-behind" not in said
     assert not pair.new.serves()
     assert "unseal keys: proven" in pair.run(*restore, "-e", "holdfast_leave_behind=transit/")

@@ -19,6 +19,7 @@ import typing as t
 import jwt
 import live_server
 import pytest
+import used_vault
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -27,9 +28,13 @@ from single_server import HOLDFAST, Api, SingleServer, until
 
 sys.path.insert(0, str(collections_path()))
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import canary_token
-from ansible_collections.holdfast.raft.plugins.modules import migration_canaries, migration_check, migration_proof
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.openbao_fields import FIELDS
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.modules import migration_canaries, migration_check, migration_proof, migration_target
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from tools.generate import openbao_fields
 
 LIVE = os.environ.get("BAO_BIN", "")
 RUN, VALUE = "move-1", "a-secret-value"
@@ -259,28 +264,29 @@ def test_what_cannot_be_read_is_never_equal(server: SingleServer, tmp_path: path
 
 def fill_more(server: SingleServer) -> None:
     """Store what only Vault and OpenBao have."""
-    for kind in ("pki", "transit", "ssh", "totp", "database", "ldap", "kubernetes", "rabbitmq"):
-        call(server, f"sys/mounts/{kind}", {"type": kind})
-    for kind in ("cert", "ldap", "radius", "kerberos"):
-        call(server, f"sys/auth/{kind}", {"type": kind})
-    ca = call(server, "pki/root/generate/internal", {"common_name": "ca", "key_type": "ec"})["data"]["certificate"]
-    entity = call(server, "identity/entity", {"name": "alice", "policies": ["app"]})["data"]["id"]
-    for path, body in {
-        "pki/roles/web": {"allow_any_name": True, "key_type": "ec", "ttl": "1h"},
-        "pki/issue/web": {"common_name": "web"},
-        "transit/keys/aes": {},
-        "transit/keys/aes/rotate": {},
-        "transit/keys/ed": {"type": "ed25519"},
-        "ssh/roles/otp": {"key_type": "otp", "default_user": "x"},
-        "totp/keys/k": {"generate": True, "issuer": "a", "account_name": "b"},
-        "database/roles/r": {"db_name": "d", "creation_statements": "x"},
-        "auth/cert/certs/c": {"certificate": ca},
-        "auth/ldap/groups/g": {"policies": "app"},
-        "identity/group": {"name": "team", "member_entity_ids": [entity]},
-        "sys/quotas/rate-limit/q": {"rate": 100000},
-        "sys/policies/password/p": {"policy": 'length = 9\nrule "charset" { charset = "abc" }'},
-    }.items():
-        call(server, path, body)
+    used_vault.fill(lambda path, **body: call(server, path, body))
+
+
+@pytest.mark.live
+@pytest.mark.skipif(product(LIVE) != "vault", reason="only Vault has settings that OpenBao lacks")
+def test_the_check_names_what_openbao_does_not_declare(tmp_path: pathlib.Path) -> None:
+    with started(LIVE, tmp_path) as old, used_vault.key_set() as url:
+        fill_more(old)
+        assert run_module(migration_check.main, old.options(to="openbao"))["refusals"] == []
+        used_vault.add_what_openbao_lacks(lambda path, **body: call(old, path, body), url)
+        report = run_module(migration_check.main, old.options(to="openbao"))
+        assert ({entry["name"] for entry in report["findings"]}, report["ok"]) == (used_vault.DECLARED, False)
+        assert run_module(migration_check.main, old.options(to="openbao", leave_behind=sorted(used_vault.DECLARED)))["ok"]
+
+
+@pytest.mark.live
+@pytest.mark.gate
+@pytest.mark.skipif(product(LIVE) != "openbao", reason="only OpenBao can confirm its recorded fields")
+def test_the_recorded_fields_are_those_of_openbao(tmp_path: pathlib.Path) -> None:
+    with started(LIVE, tmp_path) as server, Reader(Client(server.url, Settings(token=server.token, given=(server.url,)))) as reader:
+        assert openbao_fields.fields(reader) == FIELDS
+        assert run_module(migration_target.main, server.options())["contents"] == []
+        assert "holdfast-probe" not in server.request("GET", "sys/mounts").text + server.request("GET", "sys/auth").text
 
 
 def programs() -> dict[str, str]:
@@ -310,12 +316,12 @@ def test_vault_to_openbao(tmp_path: pathlib.Path) -> None:
         call(old, "sys/mounts/consul", {"type": "consul"})
         call(old, "sys/auth/github", {"type": "github"})
         staying = ["agent-registry/", "auth/github/", "consul/"]
-        report = run_module(migration_check.main, old.options(to="openbao", leave_behind=staying))
+        report = run_module(migration_check.main, old.options(to="openbao", leave_behind=[*staying[1:], used_vault.NEEDS_A_DATABASE]))
         assert (report["refusals"], report["remove_after"]) == ([], staying)
         proof(old, "recorded", path)
         restore(new, old, old.request("GET", "sys/storage/raft/snapshot").content)
         result = proof(new, "compared", path, report=report)
-        assert result["settings_only"] == ["ldap/"]
+        assert (result["settings_only"], result["fields_not_compared"]) == ([], [used_vault.NEEDS_A_DATABASE])
         assert {"entity", "group", "issuer", "key", "certificate", "quota"} <= set(result["counts"])
         for mount in staying:
             call(new, f"sys/{mount}" if mount.startswith("auth/") else f"sys/mounts/{mount}", method="DELETE")
@@ -350,7 +356,8 @@ def test_the_traps_of_vault_to_openbao(tmp_path: pathlib.Path) -> None:
             call(old, f"sys/policies/acl/{name}", {"policy": f'path "a" {{\n{rule}\n}}'})
         report = run_module(migration_check.main, old.options(to="openbao"))
     text = " ".join(report["refusals"])
-    assert all(part in text for part in ("vault plugin deregister secret mine", "db/config/ms", "cannot serve agent-registry/"))
+    assert all(part in text for part in ("vault plugin deregister secret mine", "db/config/ms"))
+    assert "agent-registry" not in text
     assert "max_lease_ttl" in report["notes"][0]
     with started(found["openbao"], tmp_path / "new") as new:
         for name, rule in rules.items():
@@ -372,6 +379,7 @@ def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
         tokens = [canary_token(old.token, RUN), names["token"], names["jwt_token"]]
         keys = json.dumps({**json.loads(old.keys.read_text()), "tokens": tokens})
         command = [HOLDFAST, "operator", "raft", "snapshot", "convert", str(before), str(after), "--to", target, "--format", "json"]
+        command += ["--leave-behind=ssh/"] * ("holdfast" not in direction)  # Vault cannot read OpenBao's CA.
         done = subprocess.run(command, input=keys, capture_output=True, text=True, check=False, timeout=120)
         assert not done.returncode, done.stderr
         restore(new, old, after.read_bytes())

@@ -54,11 +54,18 @@ def test_a_wiped_server_and_a_bare_host_join_the_survivor(cluster: LocalCluster)
     assert list(cluster.state.glob("cluster-snapshots/*.snap"))
 
 
-@pytest.mark.gate
-def test_a_recovery_that_is_killed_at_each_step_keeps_the_longer_log(cluster: LocalCluster) -> None:
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "steps",
+    [
+        pytest.param([quorum_loss.RECOVERED], id="once", marks=pytest.mark.promise("a lost quorum keeps the longest log")),
+        pytest.param(quorum_loss.STEPS, id="at_each_step", marks=pytest.mark.gate),
+    ],
+)
+def test_a_recovery_that_is_killed_keeps_the_longer_log(cluster: LocalCluster, steps: list[tuple[str, str]]) -> None:
     arguments = quorum_loss.lose_two_of_four(cluster)
     quorum_loss.check_preview(cluster)
-    killed = [killed_at(cluster, task, "recover_quorum", *arguments, after=after) for task, after in quorum_loss.STEPS]
+    killed = [killed_at(cluster, task, "recover_quorum", *arguments, after=after) for task, after in steps]
     assert all(killed)
     quorum_loss.check_recovered(cluster, arguments)
 

@@ -19,12 +19,14 @@ from local_cluster import free_base
 from scheduled import ScheduledJob, needs_rclone
 from single_server import HOLDFAST, Api, SingleServer
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import api
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import job as program
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, ArchiveError
+from ansible_collections.holdfast.raft.plugins.modules import snapshot_token
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
 pytestmark = [pytest.mark.slow, needs_rclone]
@@ -214,3 +216,20 @@ def test_snapshots_reach_s3_and_a_wrong_key_is_reported(job: ScheduledJob, endpo
     assert "rclone cannot list" in job.record.error
     assert set(target.files()) == {stored, f"{stored}.sha256"}
     assert s3_server.SECRET_KEY not in output + job.record.error + (job.home / "arguments").read_text()
+
+
+@any_product
+def test_a_users_own_mount_at_the_path_of_the_record_causes_a_warning(job: ScheduledJob) -> None:
+    def is_users() -> bool:
+        return snapshot_token.is_users_mount(Client(job.server.url, Settings(token=job.server.token, given=(job.server.url,))))
+
+    job.run()
+    assert not is_users()
+    job.server.request("POST", "holdfast/snapshot", {"password": "own"}).raise_for_status()
+    assert is_users()
+    assert "holdfast/ is a mount of your own" in job.server.play("policies")
+    job.server.request("DELETE", "sys/mounts/holdfast").raise_for_status()
+    assert not is_users()
+    job.server.request("POST", "sys/mounts/holdfast", {"type": "kv", "options": {"version": "2"}}).raise_for_status()
+    assert is_users()
+    job.server.request("DELETE", "sys/mounts/holdfast").raise_for_status()

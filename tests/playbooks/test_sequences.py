@@ -18,7 +18,7 @@ from single_server import HOLDFAST, transit_seal
 
 LIVE = os.environ.get("BAO_BIN", "")
 SEEDS, STEPS = 30, 4
-IN_CI = {"holdfast": 12, "live": 16}  # Each restores a snapshot from before a change of keys.
+IN_CI = ("holdfast", 12)  # It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
 
 
 @pytest.fixture(scope="module")
@@ -35,13 +35,13 @@ def product(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 
 
 def case(product: str, seed: int) -> t.Any:
-    marks = [pytest.mark.live if product == "live" else pytest.mark.slow, *([] if seed == IN_CI[product] else [pytest.mark.gate])]
+    marks = [pytest.mark.live if product == "live" else pytest.mark.slow, *([] if (product, seed) == IN_CI else [pytest.mark.gate])]
     return pytest.param(product, seed, id=f"{product}-{seed:02}", marks=marks)
 
 
 @pytest.mark.parametrize(
     ("product", "seed"),
-    [case(name, seed) for name in IN_CI if LIVE or name != "live" for seed in range(SEEDS)],
+    [case(name, seed) for name in ("holdfast", "live") if LIVE or name != "live" for seed in range(SEEDS)],
     indirect=["product"],
     scope="module",
 )

@@ -1,19 +1,39 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that grow and shrink one cluster. The tests depend on each other and run in order."""
+"""Tests that build one cluster with interruptions, grow it and shrink it. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
 import pytest
 import requests
 from local_cluster import LocalCluster
+from test_interrupted import killed_at
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("filled")]
+pytestmark = pytest.mark.slow
+
+POINTS: list[tuple[str, str]] = [
+    ("Manage the CA and the certificates", "changed: [n"),
+    ("Install, configure and start the server", ""),
+    ("Install, configure and start the server", "changed: [n"),
+    ("Initialise the first server", "changed: [n1"),
+    ("Let every server join", "changed: [n2"),
+    ("Wait until all of them vote", ""),
+]
 
 
 def fetch(cluster: LocalCluster, server: str) -> str:
     return str(cluster.get("kv/a", server)["data"]["v"])
 
 
+@pytest.mark.promise("an interrupted run resumes")
+def test_build_resumes_after_being_killed_at_each_point(cluster: LocalCluster) -> None:
+    killed = [killed_at(cluster, task, "build", after=after) for task, after in POINTS]
+    assert killed.count(True) >= len(POINTS) - 2
+    cluster.play("build")
+    assert cluster.members() == {"n1": True, "n2": True, "n3": True}
+    assert cluster.play("build").changed == 0
+
+
+@pytest.mark.usefixtures("filled")
 def test_grow_adds_two_voters(cluster: LocalCluster) -> None:
     assert cluster.play("grow", "--check", nodes=5).changed > 0
     assert not (cluster.state / "cluster" / "etc" / "n4").exists()
@@ -23,6 +43,7 @@ def test_grow_adds_two_voters(cluster: LocalCluster) -> None:
     assert cluster.play("grow", nodes=5).changed == 0
 
 
+@pytest.mark.usefixtures("filled")
 def test_shrink_can_remove_the_leader(cluster: LocalCluster) -> None:
     leader = cluster.leader()
     other = "n4" if leader != "n4" else "n5"

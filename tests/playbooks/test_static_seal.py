@@ -10,7 +10,7 @@ import stat
 import pytest
 from local_cluster import LocalCluster
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.gate  # CI has a static seal in test_rekey_playbook.py and test_seal_key_rotation.py.
 
 
 def test_the_seal_key_is_stored_before_init_and_archived_with_the_last_snapshot(cluster: LocalCluster) -> None:
@@ -37,7 +37,6 @@ def test_the_seal_key_is_stored_before_init_and_archived_with_the_last_snapshot(
     assert [path.suffix for path in (cluster.state / "snapshots").iterdir()] == [".snap"]
 
 
-@pytest.mark.gate
 def test_the_last_snapshot_is_restored_with_the_saved_keys(cluster: LocalCluster) -> None:
     (snapshot,) = (cluster.state / "snapshots").iterdir()
     saved = cluster.state / "cluster-old-keys" / snapshot.name

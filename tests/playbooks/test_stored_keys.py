@@ -22,11 +22,11 @@ sys.path.insert(0, str(collections_path()))
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
-from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import present_state
 from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import metadata
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
 from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES

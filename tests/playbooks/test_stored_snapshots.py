@@ -116,11 +116,19 @@ class Leader(Api):
         return found.record.file
 
 
-@pytest.mark.gate
-@pytest.mark.parametrize("program", PRODUCTS)
-@pytest.mark.parametrize("seal", [None, {"static": {}}], ids=["shamir", "static"])
+REBUILDS = [
+    pytest.param(HOLDFAST, None, id="holdfast-shamir", marks=pytest.mark.promise("a lost cluster is rebuilt from its target")),
+    pytest.param(HOLDFAST, {"static": {}}, id="holdfast-static", marks=pytest.mark.gate),
+]
+if LIVE:
+    REBUILDS.append(pytest.param(LIVE, None, id="live-shamir", marks=[pytest.mark.live, pytest.mark.gate]))
+if LIVE and not LIVE.endswith("vault"):  # Vault has no static seal.
+    REBUILDS.append(pytest.param(LIVE, {"static": {}}, id="live-static", marks=[pytest.mark.live, pytest.mark.gate]))
+
+
+@pytest.mark.parametrize(("program", "seal"), REBUILDS)
 def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: str, tmp_path: pathlib.Path) -> None:
-    """Follow "Rebuild a lost cluster" in docs/scheduled-snapshots.md."""
+    """Follow "Rebuild a lost cluster" in docs/backup-and-restore.md."""
     if not (weed := live_server.seaweedfs()):
         pytest.skip("there is no micromamba or conda to install an S3 server")
     release = archive if program == HOLDFAST else str(live_server.release(program, tmp_path))

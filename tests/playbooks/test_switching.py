@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a bad configuration interrupts at most one server, briefly. The tests depend on each other and run in order."""
+"""Tests that a bad configuration or version interrupts at most one server, briefly."""
 
 from __future__ import annotations
 
 import json
 import os
+import pathlib
 import signal
 import time
 
 import pytest
+from archives import faulty_archive
 from local_cluster import LocalCluster
 
-pytestmark = [pytest.mark.gate, pytest.mark.usefixtures("filled")]
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("filled")]
 
 NAMES = ("n1", "n2", "n3")
 
@@ -22,6 +24,11 @@ def processes(cluster: LocalCluster) -> dict[str, int]:
     return {name: json.loads((run / name / "state.json").read_text())["pid"] for name in NAMES}
 
 
+def commands(cluster: LocalCluster) -> list[str]:
+    """Return each server's command line, which names the directory of its version."""
+    return [pathlib.Path(f"/proc/{pid}/cmdline").read_text() for pid in processes(cluster).values()]
+
+
 def configurations(cluster: LocalCluster) -> list[str]:
     return [(cluster.state / "cluster" / "etc" / name / "holdfast.hcl").read_text() for name in NAMES]
 
@@ -30,6 +37,7 @@ def settings(**values: str) -> tuple[str, str]:
     return "-e", json.dumps({"holdfast_node_settings": values})
 
 
+@pytest.mark.gate
 def test_an_invalid_configuration_restarts_nothing(cluster: LocalCluster) -> None:
     before, running = configurations(cluster), processes(cluster)
     text = " ".join(cluster.play("build", *settings(default_lease_ttl="soon"), fails=True).output.split())
@@ -50,6 +58,30 @@ def test_a_configuration_that_fails_to_start_is_rolled_back(cluster: LocalCluste
         assert cluster.get("kv/a", name)["data"] == {"v": "kept"}, "none is sealed"
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        pytest.param('"core/keyring', '"core/other', "sys/unseal", id="unseal", marks=pytest.mark.promise("a failed upgrade rolls back")),
+        pytest.param("    os.umask(0o077)", "    raise SystemExit('no start')", "no start", id="start", marks=pytest.mark.gate),
+    ],
+)
+def test_a_version_that_fails_is_rolled_back(cluster: LocalCluster, tmp_path: pathlib.Path, old: str, new: str, reason: str) -> None:
+    """The new version accepts the configuration. It then fails to start, or to read the stored keys."""
+    before, running, leader = commands(cluster), processes(cluster), cluster.leader()
+    faulty = ("-e", f"holdfast_node_archive={faulty_archive(tmp_path, old, new)}")
+    text = " ".join(cluster.play("upgrade", *faulty, "-e", f"holdfast_snapshot_file={tmp_path}/before.snap", fails=True).output.split())
+    assert reason in text.rpartition("fatal:")[2]
+    assert (tmp_path / "before.snap").stat().st_size
+    (restarted,) = (name for name, pid in processes(cluster).items() if pid != running[name])
+    assert restarted != leader
+    assert commands(cluster) == before
+    assert [cluster.get("kv/a", name)["data"] for name in NAMES] == [{"v": "kept"}] * len(NAMES)
+    running = processes(cluster)
+    cluster.play("build")
+    assert processes(cluster) == running
+
+
+@pytest.mark.gate
 def test_a_server_that_dies_during_the_run_keeps_its_old_files(cluster: LocalCluster) -> None:
     running = processes(cluster)
     os.kill(running["n3"], signal.SIGKILL)
@@ -64,6 +96,7 @@ def test_a_server_that_dies_during_the_run_keeps_its_old_files(cluster: LocalClu
     assert cluster.get("kv/a", "n3")["data"] == {"v": "kept"}
 
 
+@pytest.mark.gate
 def test_a_working_configuration_is_kept(cluster: LocalCluster) -> None:
     running = processes(cluster)
     path = str(cluster.state / "pid")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check that the manual's links work, that the README lists every page, and that quoted error messages exist."""
+"""Check that the manual's links work, that its index lists every page and module, and that quoted error messages exist."""
 
 from __future__ import annotations
 
@@ -42,9 +42,25 @@ def test_links_point_to_existing_files_and_headings(page: pathlib.Path) -> None:
     assert dead == []
 
 
-@pytest.mark.parametrize(("index", "pattern"), [("README.md", "docs/*.md"), ("docs/decisions/README.md", "docs/decisions/0*.md")])
+@pytest.mark.parametrize(("index", "pattern"), [("docs/README.md", "docs/*.md"), ("docs/decisions/README.md", "docs/decisions/0*.md")])
 def test_index_lists_every_page(index: str, pattern: str) -> None:
-    assert set(ROOT.glob(pattern)) - {target for target, _anchor in links(ROOT / index)} == set()
+    assert set(ROOT.glob(pattern)) - {target for target, _anchor in links(ROOT / index)} <= {ROOT / index}
+
+
+def test_the_index_names_every_module() -> None:
+    named = set(re.findall(r"`(\w+)`", prose(ROOT / "docs" / "README.md")))
+    assert {path.stem for path in (ROOT / "plugins" / "modules").glob("[a-z]*.py")} - named == set()
+
+
+def test_the_readme_links_to_the_index() -> None:
+    assert (ROOT / "docs" / "README.md", "") in links(ROOT / "README.md")
+
+
+def test_messages_name_existing_sections() -> None:
+    messages = "\n".join(literal for path in (ROOT / "plugins").rglob("*.py") for literal in string_literals(path))
+    named = re.findall(r'"([^"\n]+)" in (docs/[\w-]+\.md)', messages)
+    assert ("Rebuild a lost cluster", "docs/backup-and-restore.md") in named
+    assert [(title, page) for title, page in named if f"# {title}\n" not in prose(ROOT / page)] == []
 
 
 def test_troubleshooting_quotes_real_messages() -> None:

@@ -7,6 +7,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import typing as t
@@ -49,3 +50,12 @@ def test_a_module_is_documented(name: str) -> None:
             option for option, about in options.items() if about.get("required") and not {option, *about.get("aliases", [])} & set(example)
         }
         assert not missing, f"an example lacks {missing}"
+
+
+def test_the_modules_that_the_manual_calls_internal_say_so() -> None:
+    index = (pathlib.Path(__file__).parents[2] / "docs" / "README.md").read_text()
+    listed = set(re.findall(r"`(\w+)`", index.partition("**Internal modules**")[2].partition("\n")[0]))
+    docs = {name: documented()[PREFIX + name]["doc"] for name in MODULES}
+    assert listed
+    assert {name for name, doc in docs.items() if doc["short_description"].startswith("Internal. ")} == listed
+    assert {name for name, doc in docs.items() if doc["description"][0].startswith("Internal. ")} == listed

@@ -29,27 +29,32 @@ def result(side: str, seconds: float, **fields: t.Any) -> t.Any:
     return report.Result(side=side, seconds=seconds, **{**defaults, **fields})
 
 
-@pytest.mark.parametrize(("step", "ending"), [("build", "| 0.600 | 0.5 | no |"), ("restart", "| 0.600 | 0.7 | yes |")])
-def test_each_step_has_its_target(step: str, ending: str) -> None:
-    lines = report.comparison([result("checkout", 6, step=step, lines=7, tasks=[{}]), result("base", 10, step=step)])
-    assert lines[-1].endswith(f"| ssh | 3 | 10.0 | 6.0 {ending} 10 / 7 | 4 / 1 |")
+def test_a_base_is_shown_beside_the_checkout() -> None:
+    lines = report.medians([result("checkout", 6, lines=7, tasks=[{}]), result("base", 10), result("checkout", 3, step="clean")])
+    assert lines[0] == "| step | transport | servers | base, s | checkout, s | ratio | lines, base / checkout | tasks, base / checkout |"
+    assert lines[2:] == [
+        "| first build | ssh | 3 | 10.0 | 6.0 | 0.600 | 10 / 7 | 4 / 1 |",
+        "| removal | ssh | 3 | - | 3.0 | - | - / 10 | - / 4 |",
+    ]
 
 
 def test_ratios_are_taken_within_complete_rounds() -> None:
     runs = [result("base", 10), result("checkout", 4), result("checkout", 40, round=2)]
-    assert "| 10.0 | 22.0 | 0.400 | 0.5 | yes |" in report.comparison(runs)[-1]
+    assert "| 10.0 | 22.0 | 0.400 |" in report.medians(runs)[-1]
 
 
-def test_one_side_and_one_size_give_no_verdict() -> None:
+def test_one_side_and_one_size_give_no_comparison() -> None:
     runs = [result("checkout", 4)]
-    assert report.comparison(runs)[2:] == ["| first build | ssh | 3 | - | 4.0 | - | 0.5 | - | - / 10 | - / 4 |"]
+    assert report.medians(runs)[::2] == [
+        "| step | transport | servers | seconds | lines | tasks |",
+        "| first build | ssh | 3 | 4.0 | 10 | 4 |",
+    ]
     assert report.growth(runs) == []
 
 
-@pytest.mark.parametrize(("seconds", "lines", "met"), [(20, 20, "yes"), (25, 20, "no"), (20, 25, "no")])
-def test_growth_is_limited_by_the_servers_that_took_part(seconds: int, lines: int, met: str) -> None:
-    runs = [result("checkout", 10, step="restart", servers=5), result("checkout", seconds, step="restart", size=9, servers=11, lines=lines)]
-    assert report.growth(runs)[-1].endswith(f"| 5 to 11 | {seconds / 10:.2f} | {lines / 10:.2f} | 1.00 | 2.20 | {met} |")
+def test_growth_names_the_servers_that_took_part() -> None:
+    runs = [result("checkout", 10, step="restart", servers=5), result("checkout", 25, step="restart", size=9, servers=11, lines=20)]
+    assert report.growth(runs)[-1].endswith("| 5 to 11 | 2.50 | 2.00 | 1.00 |")
 
 
 def test_the_profile_accounts_for_the_whole_run() -> None:

@@ -46,8 +46,12 @@ def make(target: str, stream: bool) -> Result:
                 print(line, end="", flush=True)
     if not stream:
         print(f"==> output of make {target}\n{''.join(lines)}", end="", flush=True)
-    skips = [line for line in COLOUR.sub("", "".join(lines)).splitlines() if SKIP.fullmatch(line)]
-    return Result(target, "failed" if process.returncode else "passed", time.monotonic() - began, skips)
+    return Result(target, "failed" if process.returncode else "passed", time.monotonic() - began, skips_in("".join(lines)))
+
+
+def skips_in(output: str) -> list[str]:
+    """Return the lines of a program's output that report a skipped test."""
+    return [line for line in COLOUR.sub("", output).splitlines() if SKIP.fullmatch(line)]
 
 
 def make_all(targets: list[str], jobs: int, keep_going: bool) -> list[Result]:

@@ -99,6 +99,7 @@ MIGRATION = (
 )
 CONFIGURATION = (
     Question("holdfast_config_resend", "Send write-only values again", "For example, changed passwords.", choices=("false", "true")),
+    Question("holdfast_config_resend_only", "Entries to send again", "Their paths, with commas.", required=False),
     Question("holdfast_confirm", "Name of the cluster", "Only needed to remove a mount and its data.", required=False),
 )
 JOBS = {
@@ -147,6 +148,7 @@ JOBS = {
                 "A rollback is impossible afterwards.",
                 choices=("false", "true"),
             ),
+            Question("holdfast_accept_policies", "Policies to accept", "Those that an earlier run has named, with commas.", required=False),
             WAIT,
         ),
         timeout=3600,

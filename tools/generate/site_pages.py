@@ -50,10 +50,12 @@ CSS = """
 # The theme's link to the home page is a fixed address, which would be wrong in subdirectories.
 HEADER = '{% set theme_documentation_home_url = pathto(root_doc) %}{% include "!extrabody.html" %}'
 NAVIGATION = {
-    "Start": ["docs/first-cluster", "docs/openbao", "docs/existing-cluster", "docs/concepts"],
+    "Start": ["docs/README", "docs/first-cluster", "docs/openbao", "docs/existing-cluster", "docs/concepts"],
     "Operate": [
         "docs/playbooks",
         "docs/add-remove-servers",
+        "docs/change-address",
+        "docs/load-balancer",
         "docs/restart-and-upgrade",
         "docs/backup-and-restore",
         "docs/scheduled-snapshots",
@@ -71,6 +73,7 @@ NAVIGATION = {
     ],
     "Use": [
         "docs/configure",
+        "docs/kv",
         "docs/auth-methods",
         "docs/identity",
         "docs/single-sign-on",

@@ -1,24 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The checks that a release must pass in addition to the regular tests.
+"""The checks that need tools of their own. `make gates` and `make test-slow` run them; see docs/testing.md.
 
-    python -m tools.release.checks [CHECK…]
-
-sanity      ansible-test sanity on the artefact and the checkout, without ignore entries; sanity-checkout checks only the checkout
-molecule    the Molecule scenario for a whole cluster
-importer    Galaxy's importer, on the artefact
-site        lint the plugin documentation and build the site in build/site/html
-licences    every file declares a licence (REUSE)
-awx         awx/configure.yml with the real awx.awx modules
-clients     hvac's tests (from the checkout in HVAC_SOURCE), community.hashi_vault, vault agent and bao against real servers
-ui          TypeScript checks the web UI's type annotations, and Chromium signs in at a real OpenID provider; both come from npm
-terraform   OpenTofu with the Vault provider, both from conda-forge, manages a cluster
-integration ansible-test integration: the modules against local servers
-live        the modules against the OpenBao or Vault in BAO_BIN, or else against Vault from conda-forge
-units       ansible-test units for the plugins, with the packages in tests/unit/requirements.txt
-ee          ansible-builder finds the execution environment's requirements, and pip can install them
-core        the plugins' unit tests on the other supported ansible-core versions
-plays       the playbook tests that are too slow for CI: PostgreSQL, limited permissions, missing keys, interrupted runs and others
-sequences   random sequences of playbooks, 30 each for holdfast, Vault and the OpenBao in BAO_BIN
+    python -m tools.release.checks CHECK [ARGUMENT…]
 
 Working files go to .state/gates, except those that ansible-test stores in ~/.ansible/test. A check that needs a missing Python version or
 program is reported and skipped.
@@ -59,7 +42,8 @@ subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, c
 words = [word for word in sys.argv[1:] if word not in ("--no-setuptools", "--no-wheel")]
 sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).returncode)
 """
-SEQUENCES = "tests/playbooks/test_sequences.py"
+SIGN_IN_TESTS = "tests/clients/test_browser_sign_in.py"
+TERRAFORM_TESTS = "tests/clients/test_terraform.py"
 BUILDER = "ansible-builder==3.2.0"
 COLLECTIONS = "ansible==12.3.0"  # Includes awx.awx 24.6.1 and community.hashi_vault 7.1.0.
 OPENTOFU = ("opentofu=1.11.5", "terraform-provider-vault=5.9.0")
@@ -104,22 +88,22 @@ def prepare(tree: pathlib.Path) -> None:
         GET_PIP.write_text(BOOTSTRAP)
 
 
-def sanity() -> bool:
-    """Run the sanity tests on the artefact and the checkout. Exclude the server, which has its own linters."""
+def sanity_of_artefact() -> bool:
+    """Run the sanity tests on the artefact. Exclude the server, which has its own linters."""
     tree = PLACE / "tree" / "ansible_collections" / "holdfast" / "raft"
     shutil.rmtree(PLACE / "tree", ignore_errors=True)
     tree.mkdir(parents=True)
     with tarfile.open(artefact()) as tar:
         tar.extractall(tree, filter="data")
     prepare(tree)
-    return all([ansible_test("sanity", tree, "--requirements", "--exclude=node/"), sanity_of_checkout()])
+    return ansible_test("sanity", tree, "--requirements", "--exclude=node/")
 
 
-def sanity_of_checkout() -> bool:
-    """Run the sanity tests on all files of the collection, its tests included."""
+def sanity_of_checkout(*options: str) -> bool:
+    """Run the sanity tests on all files of the collection, its tests included. `options` are for ansible-test."""
     if not shutil.which("shellcheck"):
         print("shellcheck: skipped, it is not installed", flush=True)
-    return ansible_test("sanity", checkout(), "--requirements", *(f"--exclude={directory}/" for directory in ("node", "bench", "tools")))
+    return ansible_test("sanity", checkout(), "--requirements", *options, *(f"--exclude={name}/" for name in ("node", "bench", "tools")))
 
 
 def checkout(place: str = "checkout") -> pathlib.Path:
@@ -150,11 +134,6 @@ def integration() -> bool:
     tree = checkout()
     (tree / "tests/integration/integration_config.yml").write_text(f"holdfast_node_archive: {build_archive(ROOT / '.state' / 'cache')}\n")
     return ansible_test("integration", tree, packages=("requests", "cryptography"))
-
-
-def live() -> bool:
-    """Run all live tests. The Vault installation is kept for later runs."""
-    return run("make", "--no-print-directory", "test-live", "LIVE_TESTS=live", "LIVE_SEQUENCES=")
 
 
 def ee() -> bool:
@@ -190,16 +169,16 @@ def collections() -> str:
     return str(place)
 
 
-def awx() -> bool:
-    return run(sys.executable, "-m", "pytest", "-q", "tests/awx", HOLDFAST_AWX_COLLECTIONS=collections())
+def awx(*tests: str) -> bool:
+    return run(sys.executable, "-m", "pytest", "-q", *tests, HOLDFAST_AWX_COLLECTIONS=collections())
 
 
-def clients() -> bool:
+def clients(*tests: str) -> bool:
     """Run the client tests. Tests whose client is unavailable are skipped with a reason."""
     found = {"HOLDFAST_CLIENT_COLLECTIONS": collections(), "VAULT_BIN": os.environ.get("VAULT_BIN") or live_server.vault()}
     if os.environ.get("HVAC_SOURCE"):
         found["HVAC_PYTHON"] = str(venv("hvac", *HVAC_TESTS) / "python")
-    return run(sys.executable, "-m", "pytest", "-q", "-rfEs", "-n", "2", "--dist", "loadfile", "tests/clients", **found)
+    return run(sys.executable, "-m", "pytest", "-q", "-rfEs", *tests, **found)
 
 
 def ui() -> bool:
@@ -210,7 +189,7 @@ def ui() -> bool:
     options = ("--noEmit", "--checkJs", "--strict", "--noUnusedLocals", "--target", "es2023", "--module", "es2022")
     compiler = ("npm", "exec", "--yes", "--no-update-notifier", "--ignore-scripts", f"--package={TYPESCRIPT}", "--", "tsc")
     typed = run(*compiler, *options, "node/src/holdfast/ui/app.js", npm_config_cache=str(PLACE / "npm"), npm_config_audit="false")
-    return run(sys.executable, "-m", "pytest", "-q", "-rfEs", "tests/clients/test_browser_sign_in.py") and typed
+    return run(sys.executable, "-m", "pytest", "-q", "-rfEs", SIGN_IN_TESTS) and typed
 
 
 def terraform() -> bool:
@@ -220,7 +199,7 @@ def terraform() -> bool:
     except OSError as exc:
         print(f"terraform: skipped, {exc}", flush=True)
         return True
-    return run(sys.executable, "-m", "pytest", "-q", "tests/clients/test_terraform.py", TOFU_BIN=program)
+    return run(sys.executable, "-m", "pytest", "-q", TERRAFORM_TESTS, TOFU_BIN=program)
 
 
 def number(version: str) -> tuple[int, ...]:
@@ -244,19 +223,14 @@ def _of_pyenv(name: str) -> str:
     return next((str(path) for path in sorted(versions.glob(f"{name}.*/bin/python"))), "")
 
 
-def core() -> bool:
-    """Run the plugins' unit tests on each ansible-core version, continuing after a failure."""
-    failed = []
-    for version, pythons in CORES.items():
-        python = python_for(version)
-        if not python:
-            print(f"ansible-core {version}: needs Python {pythons[0]}, which is not on this machine; not tested", flush=True)
-            continue
-        programs = venv(f"core-{version}", f"ansible-core=={version}.*", *UNIT, python=python)
-        search = os.pathsep.join([str(programs), os.environ["PATH"]])
-        if not run(programs / "python", "-m", "pytest", "-q", "-n", "2", "tests/unit/plugins", PATH=search):
-            failed.append(version)
-    return not failed
+def core(version: str) -> bool:
+    """Run the plugins' unit tests on an ansible-core version, or report that no Python for it is installed."""
+    if not (found := python_for(version)):
+        print(f"ansible-core-{version}: skipped, it needs Python {CORES[version][0]}, which is not on this machine", flush=True)
+        return True
+    programs = venv(f"core-{version}", f"ansible-core=={version}.*", *UNIT, python=found)
+    search = os.pathsep.join([str(programs), os.environ["PATH"]])
+    return run(programs / "python", "-m", "pytest", "-q", "-n", "2", "tests/unit/plugins", PATH=search)
 
 
 def documents() -> bool:
@@ -273,35 +247,9 @@ def licences() -> bool:
     return run(venv("reuse", "reuse==6.2.0") / "reuse", "lint", "--lines")
 
 
-def plays() -> bool:
-    return run(
-        sys.executable,
-        "-m",
-        "pytest",
-        "-q",
-        "-n",
-        "2",
-        "--dist",
-        "loadfile",
-        "-m",
-        "gate",
-        f"--ignore={SEQUENCES}",
-        "tests/playbooks",
-        "tests/unit/test_benchmark.py",
-    )
-
-
-def sequences() -> bool:
-    """Run all seeds on each available product."""
-    programs = [program for program in dict.fromkeys([live_server.vault(), os.environ.get("BAO_BIN", "")]) if program]
-    if len(programs) < 2:
-        print("sequences: not run on both Vault and OpenBao. They need micromamba or conda, and BAO_BIN", flush=True)
-    command = (sys.executable, "-m", "pytest", "-q", "-n", "3", SEQUENCES)
-    return all([run(*command, BAO_BIN=""), *(run(*command, "-m", "live", BAO_BIN=program) for program in programs)])
-
-
-GATES: dict[str, t.Callable[[], bool]] = {
-    "sanity": sanity,
+CHECKS: dict[str, t.Callable[..., bool]] = {
+    "sanity-artefact": sanity_of_artefact,
+    "sanity-checkout": sanity_of_checkout,
     "molecule": lambda: run(sys.executable, "-m", "tools.ci.run_molecule", "test", "-s", "default"),
     "importer": importer,
     "site": documents,
@@ -311,25 +259,19 @@ GATES: dict[str, t.Callable[[], bool]] = {
     "ui": ui,
     "terraform": terraform,
     "integration": integration,
-    "live": live,
     "units": lambda: ansible_test("units", checkout(), "tests/unit/plugins/", packages=UNIT),
     "ee": ee,
     "core": core,
-    "plays": plays,
-    "sequences": sequences,
 }
 
 
-def main() -> int:
-    """Run the requested checks, or all of them, and return 0 if they pass."""
+def main(name: str = "", *arguments: str) -> int:
+    """Run a check, and return 0 if it passes."""
+    if name not in CHECKS:
+        sys.exit(f"name one of these checks: {', '.join(CHECKS)}")
     PLACE.mkdir(parents=True, exist_ok=True)
-    checks = {**GATES, "sanity-checkout": sanity_of_checkout}
-    if unknown := [name for name in sys.argv[1:] if name not in checks]:
-        sys.exit(f"there is no gate {unknown[0]}; there are {', '.join(checks)}")
-    failed = [name for name in sys.argv[1:] or GATES if not checks[name]()]
-    print("gates: " + (f"not passed: {', '.join(failed)}" if failed else "passed"))
-    return 1 if failed else 0
+    return int(not CHECKS[name](*arguments))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(*sys.argv[1:]))

@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbi
 
 UPDATE, DELETE = ("update",), ("delete",)
 SUDO = ("update", "sudo")  # for endpoints that need a privileged token
+PATHS_PER_REQUEST = 500  # By default, OpenBao accepts 1,000 strings in a request.
 
 Needs = t.Mapping[str, t.Sequence[str]]  # path -> capabilities
 
@@ -22,10 +23,10 @@ def check(client: Client, needs: Needs) -> bool:
 
     Returns False if the token may not query its own capabilities (the `default` policy allows that), and True otherwise.
     """
-    if not needs:
-        return True
+    paths, found = list(needs), dict[str, t.Any]()
     try:
-        found = client.put("sys/capabilities-self", {"paths": list(needs)}).data
+        for first in range(0, len(paths), PATHS_PER_REQUEST):
+            found.update(client.put("sys/capabilities-self", {"paths": paths[first : first + PATHS_PER_REQUEST]}).data)
     except Forbidden:
         return False
     for path, wanted in needs.items():

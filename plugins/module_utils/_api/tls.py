@@ -72,6 +72,14 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
         raise RaftError(reason) from None
 
 
+def unverified_context() -> ssl.SSLContext:
+    """Return a client context that accepts any certificate. Never send a secret through it."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
 def _has_certificates(context: ssl.SSLContext, path: str) -> bool:
     """Load the certificates in `path` into `context` as trusted, and return whether there were any."""
     try:

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import http.client
 import json
+import os
 import ssl
 import typing as t
 from urllib.parse import urlsplit
@@ -39,19 +40,25 @@ class Api:
     def request(self, method: str, path: str, body: Body | None = None) -> Body:
         """Send a request and return the response's JSON body. A standby's redirect to the leader is followed once."""
         pieces: list[bytes] = []
-        self._exchange(method, path, body, pieces.append, follows=True)
+        self._exchange(method, path, None if body is None else json.dumps(body), pieces.append, follows=True)
         return _decoded(b"".join(pieces))
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> None:
         """Pass the body of `GET path` to `write` piece by piece. The caller must check that it is complete."""
         self._exchange("GET", path, None, write, follows=False)
 
-    def _exchange(self, method: str, path: str, body: Body | None, write: t.Callable[[bytes], t.Any], follows: bool) -> None:
+    def upload(self, path: str, file: t.BinaryIO) -> None:
+        """Send a whole file as the body of `POST path`, piece by piece."""
+        self._exchange("POST", path, file, lambda _piece: None, follows=False)
+
+    def _exchange(self, method: str, path: str, body: str | t.BinaryIO | None, write: t.Callable[[bytes], t.Any], follows: bool) -> None:
         """Send a request, and pass the response's body to `write`. An error of `write` is raised as it is."""
         where = f"{self.url}/v1/{path}"
         headers = {"X-Vault-Request": "true", **({"X-Vault-Token": self.token} if self.token else {})}
+        if body is not None and not isinstance(body, str):
+            headers["Content-Length"] = str(os.fstat(body.fileno()).st_size)
         with contextlib.closing(_attempt(where, self._connect)) as connection:
-            _attempt(where, lambda: connection.request(method, f"/v1/{path}", None if body is None else json.dumps(body), headers))
+            _attempt(where, lambda: connection.request(method, f"/v1/{path}", body, headers))
             response = _attempt(where, connection.getresponse)
             leader = urlsplit(response.getheader("Location", ""))
             if response.status == REDIRECT and follows and leader.scheme == urlsplit(self.url).scheme:
@@ -69,7 +76,7 @@ class Api:
     def _connect(self) -> http.client.HTTPConnection:
         parts = urlsplit(self.url)
         secure, host = parts.scheme == "https", parts.hostname or ""
-        connection = http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=self.timeout)
+        connection = http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=self.timeout, blocksize=CHUNK)
         connection.connect()
         if secure:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -5,7 +5,7 @@
 """The choice of one snapshot among the files at a target. No I/O.
 
 A rebuilt cluster stores snapshots under the same name as the lost one, and they are newer but empty. Only the cluster ID tells them
-apart, so the newest snapshot is never chosen across IDs.
+apart, so the newest snapshot is never chosen across IDs. The snapshots of an empty cluster that a migration has replaced do not count.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def choose(files: t.Collection[str], cluster: str, wanted: str, now: float, runn
             return newest[wanted[:ID_LENGTH]]
         cause = f"there is no complete snapshot of a cluster {cluster} with the ID {wanted}"
     else:
-        candidates = [name for name in newest.values() if not (rebuilt and name.cluster_id == running)]
+        candidates = [name for name in newest.values() if not (rebuilt and name.cluster_id == running) and not name.is_replaced(files)]
         if len(candidates) == 1:
             return candidates[0]
         if candidates:

@@ -22,12 +22,13 @@ import sys
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _files
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import names, record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM, SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import TRANSFER_TIMEOUT_S, Target
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive
 
@@ -68,10 +69,14 @@ class Settings:
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """A playbook's request, made at the Unix time `made`, that every host tries the target. With `snapshot`, the leader stores one."""
+    """A playbook's request, made at the Unix time `made`, that every host tries the target. With `snapshot`, the leader stores one.
+
+    `replaces` is the ID that the cluster had while it was empty, before a migration.
+    """
 
     made: int
     snapshot: bool
+    replaces: str = ""
 
     @classmethod
     def read(cls, directory: pathlib.Path) -> Request | None:
@@ -149,6 +154,7 @@ class Job:
             if not stored:
                 raise RaftError(f"{self._target.place} does not list the snapshot that was just stored")
             self._note(stored=stored[-1].time, file=stored[-1].file)
+            self._mark_replaced(files)
             self._delete_surplus(files)
         except (RaftError, OSError) as exc:
             self._note(error=_reason(exc))
@@ -198,13 +204,23 @@ class Job:
             self._api.download("sys/storage/raft/snapshot", write)
         return digest.hexdigest()
 
+    def _mark_replaced(self, files: t.Collection[str]) -> None:
+        """Mark the snapshots of the empty cluster that this one has replaced. They are not deleted, because a target may forbid that."""
+        replaced = self._request.replaces[: names.ID_LENGTH] if self._request else ""
+        found = [name for name in names.complete(files, self._settings.cluster, time.time()) if name.cluster_id == replaced]
+        if found and not self._cluster_id.startswith(replaced) and not found[0].is_replaced(files):
+            text = f"The cluster with the ID {replaced} was empty when a migration replaced its data. Its snapshots can be deleted.\n"
+            self._target.write(names.replaced_mark(self._settings.cluster, replaced), text)
+
     def _delete_unfinished(self, files: t.Collection[str]) -> None:
-        """Delete what this host's last failed upload has left at the target, so that such files do not pile up."""
-        with contextlib.suppress(FileNotFoundError, RaftError):  # A target that forbids deletions must still get snapshots.
-            file = (self._state / UNFINISHED).read_text(encoding="utf-8")
-            if file in files and file + CHECKSUM not in files:
+        """Delete what failed uploads have left at the target, so that such files do not pile up."""
+        own = ""
+        with contextlib.suppress(FileNotFoundError):
+            own = (self._state / UNFINISHED).read_text(encoding="utf-8")
+        with contextlib.suppress(RaftError):  # A target that forbids deletions must still get snapshots.
+            for file in names.leftovers(files, self._settings.cluster, own, time.time() - TRANSFER_TIMEOUT_S):
                 self._target.delete(file)
-            (self._state / UNFINISHED).unlink()
+            (self._state / UNFINISHED).unlink(missing_ok=True)
 
     def _delete_surplus(self, files: t.Collection[str]) -> None:
         """Delete all but the newest `keep` snapshots. The checksum goes last, because a snapshot without one would stay for ever."""
@@ -239,10 +255,7 @@ class Job:
             metric = f"holdfast_snapshot_{name}"
             lines += [f"# HELP {metric} {about}", f"# TYPE {metric} gauge", f"{metric}{labels} {value}"]
         with contextlib.suppress(OSError):  # With a full disk, the old time stays and the alert fires.
-            partial = self._state / f"{METRICS}.new"
-            partial.write_text("\n".join(lines) + "\n", encoding="utf-8")
-            partial.chmod(0o644)
-            partial.replace(self._state / METRICS)
+            _files.write(str(self._state / METRICS), ("\n".join(lines) + "\n").encode(), 0o644)
 
 
 def _reason(error: Exception) -> str:

@@ -41,6 +41,9 @@ DEFAULTS = {
     "RCLONE_RETRIES": "1",
     "RCLONE_LOW_LEVEL_RETRIES": "3",
     "RCLONE_S3_NO_CHECK_BUCKET": "true",
+    # The job reads each file back. rclone's own check fails at stores without versions, and at buckets that encrypt with KMS.
+    "RCLONE_S3_NO_HEAD": "true",
+    "RCLONE_IGNORE_CHECKSUM": "true",
     "RCLONE_S3_UPLOAD_CUTOFF": "4G",  # An upload in parts needs buffers, and leaves invisible parts behind if it is cut.
 }
 
@@ -63,8 +66,8 @@ class Target:
     def files(self) -> dict[str, int]:
         """Return the size of each file by its name. A directory that does not exist yet is empty."""
         output: list[bytes] = []
-        try:
-            self._run("list", ["lsjson", "--files-only", "--no-modtime", "--no-mimetype"], self.place, write=output.append)
+        try:  # Without the final slash, rclone would ask whether the directory is an object, which a key for its files may not do.
+            self._run("list", ["lsjson", "--files-only", "--no-modtime", "--no-mimetype"], self._path(""), write=output.append)
         except RcloneError as exc:
             if exc.status == DIRECTORY_NOT_FOUND:
                 return {}
@@ -82,11 +85,14 @@ class Target:
 
     def mark_complete(self, name: str, sha256: str) -> None:
         """Store a snapshot's checksum, in the format of sha256sum."""
-        line = f"{sha256}  {name}\n".encode()
+        self.write(name + CHECKSUM, f"{sha256}  {name}\n")
+
+    def write(self, name: str, text: str) -> None:
+        """Store a small file."""
         with tempfile.NamedTemporaryFile() as stream:
-            stream.write(line)
+            stream.write(text.encode())
             stream.flush()
-            self.upload(stream.name, name + CHECKSUM, hashlib.sha256(line).hexdigest())
+            self.upload(stream.name, name, hashlib.sha256(text.encode()).hexdigest())
 
     def download(self, name: str, write: t.Callable[[bytes], t.Any]) -> str:
         """Pass a snapshot to `write` piece by piece, and return its hash. Raise ArchiveError if its stored checksum differs."""

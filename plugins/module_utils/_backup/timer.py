@@ -18,6 +18,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _files
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
@@ -124,13 +125,13 @@ class Timer:
             changes.do(f"timer {self.unit}.timer", self._enable)
         return not installed or (installed.schedule.to, installed.schedule.environment) != (schedule.to, schedule.environment)
 
-    def run(self, snapshot: bool) -> None:
+    def run(self, snapshot: bool, replaces: str = "") -> None:
         """Run the job once and wait for it. With `snapshot`, the leader stores one even if none is due. Raise RaftError if it fails."""
         service, request = f"{self.unit}.service", f"{self._settings}/{job.REQUEST}"
         if self._systemctl("show", "-p", "ActiveState", service).endswith("activating"):
             self._module.run_command(["systemctl", "start", service])  # Wait for the run in progress, which has not seen the request.
         Changes(self._module, dry=False).file(
-            request, json.dumps(dataclasses.asdict(job.Request(int(time.time()), snapshot))), PRIVATE_FILE
+            request, json.dumps(dataclasses.asdict(job.Request(int(time.time()), snapshot, replaces))), PRIVATE_FILE
         )
         try:
             status = self._module.run_command(["systemctl", "start", service])[0]
@@ -177,15 +178,8 @@ class Timer:
 
     def _write_program(self, program: bytes) -> None:
         path = pathlib.Path(self._settings, PROGRAM)
-
-        def write() -> None:
-            partial = path.with_suffix(".new")
-            partial.write_bytes(program)
-            partial.chmod(0o644)
-            partial.replace(path)
-
         if not path.is_file() or path.read_bytes() != program:
-            self.changes.do(f"file {path}", write)
+            self.changes.do(f"file {path}", lambda: _files.write(str(path), program, 0o644))
 
     def _units(self, schedule: Schedule) -> dict[str, str]:
         """Return the text of the service and of the timer by path."""

@@ -6,17 +6,16 @@
 
 from __future__ import annotations
 
-import contextlib
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._products import has_auto_unseal, rekey_path
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, has_auto_unseal, kind_of, rekey_path, version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Rekey
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import StateScanner, StopReading
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
+
+FIRST_WITH_PARTIAL_SNAPSHOTS = (0, 3)
 
 
 class Proof(t.NamedTuple):
@@ -39,16 +38,21 @@ class Proofs(t.NamedTuple):
     seal_key_index: int  # position of the given seal key that protects the root key, or -1
 
 
-def prove_keys(leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[bytes] = (), may_begin_rekey: bool = False) -> Proofs:
+def prove_keys(
+    leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[bytes] = (), may_begin_rekey: bool = False, routine: bool = False
+) -> Proofs:
     """Test whether `shares` (unseal or recovery keys) and `seal_keys` (static seal keys) belong to the leader's cluster.
 
     The keys are tried on the first records of a snapshot, which changes nothing. That cannot work for recovery keys without a static seal
     key, or without Raft storage. With `may_begin_rekey`, the shares are then submitted to a trial rekey, which is cancelled before it
     takes effect.
+
+    holdfast before 0.3 counts those records as a saved snapshot, which would hide a dead backup job. A `routine` test does without them.
     """
     seal = leader.get("sys/seal-status").body
-    state = present_state(leader)
-    unreadable = "the token may not read a snapshot, or the storage has none"
+    is_counted = routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS
+    state = None if is_counted else present_state(leader)
+    unreadable = "that needs holdfast 0.3 or later" if is_counted else "the token may not read a snapshot, or the storage has none"
     of_seal, index = Proof("unproven", unreadable if seal_keys else "no seal key was given"), -1
     if state is not None and seal_keys and state.seal_type == "static":
         index = next((number for number, key in enumerate(seal_keys) if state.opens_with_seal_key(key)), -1)
@@ -64,23 +68,6 @@ def prove_keys(leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[by
     else:
         of_shares = Proof("unproven", unreadable if state is None else "only a rekey attempt could try them")
     return Proofs(of_shares, of_seal, state.seal_type if state else str(seal.get("type") or ""), state.seal_key_id if state else "", index)
-
-
-def present_state(leader: Client) -> SnapshotContents | None:
-    """Download the start of a snapshot from the leader, and return its seal configuration and encrypted root key.
-
-    Return None if they cannot be read.
-    """
-    contents = SnapshotContents(leader.url)
-
-    def look(piece: bytes) -> None:
-        contents.glance(piece)
-        if contents.provable:  # Records are sorted by name, so all seal records have arrived by now.
-            raise StopReading
-
-    with contextlib.suppress(StopReading, RaftError):
-        leader.download(f"{RAFT}/snapshot", StateScanner(look).feed, only_start=True)
-    return contents if contents.provable else None
 
 
 def _proof(accepted: bool) -> Proof:

@@ -23,7 +23,7 @@ def options() -> _module.Spec:
     return {**_module.shares(), **{name: {"type": "path", "no_log": False} for name in ("seal_key_file", "previous_seal_key_file")}}
 
 
-def verify(module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool) -> dict[str, object]:
+def verify(module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool, routine: bool) -> dict[str, object]:
     """Try the keys that the module's options name on the cluster. A key that cannot be read is reported as unproven."""
     shares, seal_keys, unread = [], [], {}
     current, previous = module.params["seal_key_file"], module.params["previous_seal_key_file"]
@@ -36,7 +36,7 @@ def verify(module: AnsibleModule, leader: t.Callable[[], Client], may_begin_reke
         seal_keys = [seal_key_from_file(path) for path in paths] if current else []
     except KeyStoreError as exc:
         unread["seal_key"] = Proof("unproven", str(exc))
-    proofs = prove_keys(leader(), shares, seal_keys, may_begin_rekey)
+    proofs = prove_keys(leader(), shares, seal_keys, may_begin_rekey, routine)
     return {
         "shares": unread.get("shares", proofs.shares)._asdict(),
         "seal_key": unread.get("seal_key", proofs.seal_key)._asdict(),

@@ -10,6 +10,7 @@ import dataclasses
 import json
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._config import passwords
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields
 
 HIDDEN, HIDDEN_NEW = "(hidden)", "(hidden, written)"
@@ -56,4 +57,4 @@ def _lines(state: str, fields: Fields) -> str:
             lines += [f"{name}: |", *(f"  {line}" for line in value.splitlines())]
         else:
             lines.append(f"{name}: {value if isinstance(value, str) else json.dumps(value, sort_keys=True)}")
-    return "\n".join(lines) + "\n"
+    return passwords.replaced("\n".join(lines), HIDDEN) + "\n"

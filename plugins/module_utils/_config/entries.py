@@ -11,8 +11,8 @@ import difflib
 import json
 import re
 import typing as t
-from urllib.parse import quote
 
+from ansible_collections.holdfast.raft.plugins.module_utils._config import passwords
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
 
@@ -56,10 +56,42 @@ class Entry:
         """Return the body of the request that writes the object."""
         return merged(self.data, self.write_only)
 
+    @property
+    def secrets(self) -> list[str]:
+        """Return the texts that no message may repeat: the write-only values, and the passwords in addresses."""
+        return [*texts_in(self.write_only), *(found for text in texts_in(self.data) for found in passwords.found_in(text))]
 
-def escaped(path: str) -> str:
-    """Return `path` as it appears in a URL."""
-    return quote(path, safe="/@:")
+    def as_given(self) -> dict[str, t.Any]:
+        """Return the entry in the form that `parse` takes."""
+        return {
+            "path": self.path,
+            "data": dict(self.data),
+            "write_only": dict(self.write_only),
+            "state": "present" if self.present else "absent",
+        }
+
+
+@dataclasses.dataclass(frozen=True)
+class Configuration:
+    """The entries and the options of a run.
+
+    `resend` has the paths to write even if nothing differs. With `resend_all`, so are all entries that have write-only fields.
+    """
+
+    entries: t.Sequence[Entry]
+    prune: t.Sequence[str] = ()
+    resend: t.Sequence[str] = ()
+    resend_all: bool = False
+    allow_unmount: bool = False
+
+
+def texts_in(value: t.Any) -> t.Iterator[str]:
+    """Yield the texts and numbers in a value, at any depth."""
+    if isinstance(value, (dict, list)):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from texts_in(item)
+    elif value is not None and not isinstance(value, bool):
+        yield str(value)
 
 
 def merged(first: Fields, second: Fields) -> Fields:

@@ -14,10 +14,11 @@ import dataclasses
 import re
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._config import values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields, escaped, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields, suggestion
 from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import Table
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError
 
@@ -79,7 +80,7 @@ def _problem(entry: Entry) -> str:
 
 def compare(client: Client, entry: Entry, actual: Fields) -> Change:
     """Compare an existing entity or group with its entry. Names are not case-sensitive."""
-    found = {**actual, ALIASES: {_mount_of(alias): alias["name"] for alias in _stored_aliases(actual)}}
+    found = {**actual, ALIASES: {mount_of(alias): alias["name"] for alias in stored_aliases(actual)}}
     fields = values.differing(api_fields(entry).data, actual)
     if ALIASES in entry.data and _lowered(_aliases(entry)) != _lowered(found[ALIASES]):
         fields.append(ALIASES)
@@ -97,30 +98,30 @@ def write(client: Client, entry: Entry, table: Table) -> None:
     body = dict(api_fields(entry).body)
     for field, kind in MEMBERS.items():
         if field in entry.data:  # As one text, because servers limit the number of strings in a request.
-            body[f"member_{kind}_ids"] = ",".join(client.get(escaped(path)).data["id"] for path in _member_paths(entry, field)) or []
-    client.put(escaped(entry.path), body)
+            body[f"member_{kind}_ids"] = ",".join(client.get(_kv.quoted(path)).data["id"] for path in _member_paths(entry, field)) or []
+    client.put(_kv.quoted(entry.path), body)
     if ALIASES in entry.data:
         _write_aliases(client, entry, table)
 
 
 def _write_aliases(client: Client, entry: Entry, table: Table) -> None:
     """Delete the aliases that an entry does not have, and add the missing ones. One that has another owner is moved."""
-    kind, owner, missing = kind_of(entry), client.get(escaped(entry.path)).data, _aliases(entry)
-    for alias in _stored_aliases(owner):
-        if missing.get(_mount_of(alias), "").lower() == alias["name"].lower():
-            del missing[_mount_of(alias)]
+    kind, owner, missing = kind_of(entry), client.get(_kv.quoted(entry.path)).data, _aliases(entry)
+    for alias in stored_aliases(owner):
+        if missing.get(mount_of(alias), "").lower() == alias["name"].lower():
+            del missing[mount_of(alias)]
         else:
             client.delete(f"identity/{kind}-alias/id/{alias['id']}")
     for mount, name in missing.items():
         accessor = table[f"auth/{mount}/"]["accessor"]
         holder = client.put(f"identity/lookup/{kind}", {"alias_name": name, "alias_mount_accessor": accessor}).data
-        taken = next((f"/id/{alias['id']}" for alias in _stored_aliases(holder) if alias["mount_accessor"] == accessor), "")
+        taken = next((f"/id/{alias['id']}" for alias in stored_aliases(holder) if alias["mount_accessor"] == accessor), "")
         client.put(f"identity/{kind}-alias{taken}", {"name": name, "mount_accessor": accessor, "canonical_id": owner["id"]})
 
 
 def _read(client: Client, path: str) -> Fields:
     with contextlib.suppress(NotFound):
-        return client.get(escaped(path)).data
+        return client.get(_kv.quoted(path)).data
     return {}
 
 
@@ -133,11 +134,12 @@ def _aliases(entry: Entry) -> dict[str, str]:
     return {str(mount).strip("/").removeprefix("auth/"): name for mount, name in (entry.data.get(ALIASES) or {}).items()}
 
 
-def _stored_aliases(owner: Fields) -> list[Fields]:
+def stored_aliases(owner: Fields) -> list[Fields]:
+    """Return the aliases in a server's response about an entity or group."""
     return [alias for alias in owner.get("aliases") or [owner.get("alias")] if alias]
 
 
-def _mount_of(alias: Fields) -> str:
+def mount_of(alias: Fields) -> str:
     """Return the path of a stored alias's auth method, or its accessor if it has been disabled."""
     return str(alias.get("mount_path") or alias["mount_accessor"]).removeprefix("auth/").strip("/")
 

@@ -6,12 +6,14 @@
 
 from __future__ import annotations
 
+import re
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._config import values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields, escaped, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields, suggestion
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Refused
 
 Table = t.Mapping[str, Fields]  # The mounts by the prefix of their paths, such as `apps/` and `auth/userpass/`.
@@ -28,6 +30,18 @@ LOCKOUT = {
     "user_lockout_disable": "lockout_disable",
 }
 NESTED = ("config", "options", "config.user_lockout_config")
+# Servers store any option of a mount, and enforce none of these. Each pattern is followed by the place for such a setting.
+MISPLACED_OPTIONS = (
+    (
+        r"listing[-_]visibility|audit[-_]non[-_]hmac.*|.*[-_]headers|token[-_]type|force[-_]no[-_]cache",
+        "config",
+    ),
+    (r".*lease.?ttl.*|allowed.managed.keys", "config"),
+    (r"seal.wrap|local|description", "data itself"),
+    (r".*lockout.*", "config.user_lockout_config"),
+    (r"max[-_]versions|(metadata[-_])?cas[-_]required|delete[-_]version[-_]after", "an entry for the path config below the mount"),
+    (r"(.*[-_])?(ttl|period|num_uses|cidrs|policies)(_seconds)?", "its roles, or in config as default_lease_ttl or max_lease_ttl"),
+)
 
 
 def read_table(client: Client) -> Table:
@@ -60,11 +74,9 @@ def containing(table: Table, path: str) -> str:
     return max((prefix for prefix in table if f"{path}/".startswith(prefix)), key=len, default="")
 
 
-def kv_version(mount: Fields) -> int:
-    """Return the version of a KV mount, or 0 for any other type. A cubbyhole works like version 1."""
-    if mount.get("type") not in ("kv", "generic", "cubbyhole"):
-        return 0
-    return 2 if str((mount.get("options") or {}).get("version")) == "2" else 1
+def place_of_option(name: str) -> str:
+    """Return where a setting belongs that has no effect among a mount's options, or "" for any other name."""
+    return next((place for pattern, place in MISPLACED_OPTIONS if re.fullmatch(pattern, str(name).lower())), "")
 
 
 def declared(entry: Entry) -> Fields:
@@ -79,6 +91,10 @@ def declared(entry: Entry) -> Fields:
     for name in data.get("options", {}):  # Servers store any option, so the comparison cannot find this typing error.
         if name != "version" and (hint := suggestion(str(name).lower(), ["version"])):
             raise RaftError(f"{entry.path}: a mount has no option {name}{hint}")
+        if place := place_of_option(name):
+            raise RaftError(f"{entry.path}: {name} has no effect in options; it belongs in {place}")
+    if "config" in data:  # A server lists its own default as 0.
+        data["config"] = {name: 0 if name.endswith("_ttl") and value == "system" else value for name, value in data["config"].items()}
     if version := KV_ALIASES.get(str(data.get("type"))):
         data.update(type="kv", options={**data.get("options", {}), "version": version})
     if "options" in data:  # Servers accept only text here.
@@ -96,7 +112,7 @@ def compare(entry: Entry, table: Table) -> Change:
     if mount is None:
         return Change(shown, None)
     actual = _flat(mount)
-    if kv_version(mount) == 1:
+    if _kv.version(mount) == 1:
         actual["options.version"] = "1"
     return Change(shown, actual, values.differing(wanted, actual))
 
@@ -110,7 +126,7 @@ def check(entry: Entry, table: Table) -> None:
         if not entry.data.get("type"):
             raise RaftError(f"{entry.path} is not mounted, and its entry has no type; add one, such as data: {{type: kv-v2}}")
         return
-    downgrade = ["options.version"] if kv_version(table[prefix_of(entry)]) == 2 else []
+    downgrade = ["options.version"] if _kv.version(table[prefix_of(entry)]) == 2 else []
     if name := next((name for name in change.fields if name in (*FIXED, *downgrade)), ""):
         raise Refused(
             f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be changed. Use another "
@@ -124,14 +140,14 @@ def apply(client: Client, entry: Entry, table: Table) -> None:
     config = {name: str(value or 0) if name.endswith("_ttl") else value for name, value in data.get("config", {}).items()}
     if prefix_of(entry) not in table:
         initial = {name: value for name, value in config.items() if name != "user_lockout_config"}  # Only `tune` accepts it.
-        client.put(escaped(entry.path), {**data, "config": initial})
+        client.put(_kv.quoted(entry.path), {**data, "config": initial})
         table = read_table(client)
     due = {name.split(".")[0] for name in compare(entry, table).fields}
     body = {name: data[name] for name in (*TUNED, "options") if name in due}
     if "config" in due:
         body.update(config)
     if body:
-        client.put(f"{escaped(entry.path)}/tune", body)
+        client.put(f"{_kv.quoted(entry.path)}/tune", body)
 
 
 def _flat(fields: Fields, prefix: str = "") -> dict[str, t.Any]:

@@ -6,49 +6,56 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import SECRET_FIELDS, Entry, Fields, escaped, suggestion
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import SECRET_FIELDS, Entry, Fields, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError, TimedOut
 
 METHOD_NOT_ALLOWED = 405
-UPGRADING = "upgrading from non-versioned"  # A KV version 2 mount responds with this for a moment after it is enabled.
 NO_SUCH_PATH = re.compile(r"unsupported path|no handler for route")
 # Some engines report a missing object with the status 400 or 500.
-NO_SUCH_OBJECT = re.compile(r"not found|not exist|no such|unable to find|(not|n't)( been| yet)? (configured|set)|no .* configured")
+NO_SUCH_OBJECT = re.compile(r"not found|not find|not exist|no such|unable to find|(not|n't)( been| yet)? (configured|set)|no .* configured")
 PARAMETER = re.compile(r"(?m)^ +(\w+) \([^)]*\)+(?::|$)")  # A field in the help of a path, such as `token_ttl (duration (sec))`.
 TYPO_SIMILARITY = 0.85
 KV2_SECTIONS = ("config", "data", "metadata")
+HEADERS = "sys/config/auditing/request-headers/"
+# Below a mount, such a path holds settings even if it cannot be read. Any other path that cannot be read is an action.
+SETTINGS = re.compile(r"config(/(?!.*(rotate|generate|reset|reload|tidy)).+)?")
+SENT_TO = "(mount)"  # The only field of settings that cannot be read. It tells a mount from an earlier one at the same path.
+GENERATES = re.compile(r"generate(_\w*key)?")
+CAS_REQUIRED = "check-and-set parameter required"
+
+
+class Unreadable(RaftError):
+    """A path that supports no read."""
 
 
 def request(waiter: Waiter, send: t.Callable[[], Response]) -> Response:
     """Send a request, repeating it while its KV mount is being upgraded."""
-
-    def attempt() -> Response | None:
-        try:
-            return send()
-        except ApiError as exc:
-            if exc.says(UPGRADING):
-                return None
-            raise
-
-    return t.cast(Response, waiter.until(attempt, lambda response: response is not None, "a KV mount to finish its upgrade"))
+    try:
+        return _kv.retry(send, waiter.left())
+    except ApiError as exc:
+        if _kv.is_upgrading(exc):
+            raise TimedOut(f"timed out after {waiter.timeout:g} s waiting for a KV mount to finish its upgrade") from None
+        raise
 
 
 def read(client: Client, waiter: Waiter, path: str, query: str = "") -> Fields | None:
     """Return the fields at `path`, or None if nothing is there. Raise RaftError if the path cannot hold an object."""
     try:
-        response = request(waiter, lambda: client.get(escaped(path) + query, ok=(200, 204)))
+        response = request(waiter, lambda: client.get(_kv.quoted(path) + query, ok=(200, 204)))
     except ApiError as exc:
         text = " ".join(exc.errors).lower()
         if exc.status == METHOD_NOT_ALLOWED:
             what = "listed" if query else "read, so it is an action and not an object; run it once yourself"
-            raise RaftError(f"{path} cannot be {what}") from exc
+            raise Unreadable(f"{path} cannot be {what}") from exc
         if NO_SUCH_PATH.search(text):
             raise RaftError(f"the server has no path {path} ({'; '.join(exc.errors)}); check its spelling") from exc
         if isinstance(exc, NotFound) or (exc.status in (400, 500) and NO_SUCH_OBJECT.search(text)):
@@ -64,18 +71,40 @@ def check(entry: Entry, table: mounts.Table) -> None:
         raise RaftError(
             f"no mount that this token can see serves {entry.path}; check its spelling, or add an entry below sys/mounts or sys/auth"
         )
-    version, rest = mounts.kv_version(table.get(prefix, {})), entry.path[len(prefix) :]
+    version, rest = _kv.version(table.get(prefix, {})), entry.path[len(prefix) :]
     if version == 2 and rest.split("/")[0] not in KV2_SECTIONS:
         raise RaftError(f"{prefix} is a KV version 2 mount, so the secret's path is {prefix}data/{rest}, with its keys in data.data")
     if version == 2 and rest.startswith("data/") and entry.present and not isinstance(entry.body.get("data"), dict):
         raise RaftError(f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: VALUE}}}}")
+    if version == 2 and rest.startswith("data/"):
+        options = entry.body.get("options")
+        if ignored := sorted({*entry.body, *(options if isinstance(options, dict) else ())} - {"data", "options", "cas"}):
+            raise RaftError(
+                f"{ignored[0]} has no effect in {entry.path}; keys belong in data.data, and limits in {prefix}metadata/{rest[5:]}"
+            )
+    is_connection = table.get(prefix, {}).get("type") == "database" and rest.startswith("config/")  # It stores any field.
+    if is_connection and (ignored := sorted(name for name in entry.body if "ttl" in str(name).lower().split("_"))):
+        raise RaftError(f"{ignored[0]} has no effect in {entry.path}; it belongs in the connection's roles")
     if not version and (name := next((name for name in SECRET_FIELDS if name in entry.data), "")):
         raise RaftError(f"{name} of {entry.path} is a secret that the server never returns; move it from data to write_only")
 
 
 def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
     """Read an object and compare it with its entry."""
-    actual = read(client, waiter, _source(entry, table))
+    try:
+        actual = read(client, waiter, _source(entry, table))
+    except Unreadable:
+        prefix = mounts.containing(table, entry.path)
+        if not (entry.present and prefix and SETTINGS.fullmatch(entry.path[len(prefix) :])):
+            raise
+        return Change(
+            dataclasses.replace(entry, data={**entry.data, SENT_TO: prefix}),
+            {SENT_TO: table[prefix].get("accessor")},
+            [*entry.data, SENT_TO],
+            secret=True,
+        )
+    if actual is not None and entry.path.startswith(HEADERS):  # Its fields are returned below its name.
+        actual = next(iter(actual.values()))
     if actual is not None and identity.kind_of(entry):
         return identity.compare(client, entry, actual)
     if is_secret(entry, table):
@@ -97,17 +126,34 @@ def _source(entry: Entry, table: mounts.Table) -> str:
 def is_secret(entry: Entry, table: mounts.Table) -> bool:
     """Return whether an entry is a KV secret."""
     prefix = mounts.containing(table, entry.path)
-    version = mounts.kv_version(table.get(prefix, {}))
+    version = _kv.version(table.get(prefix, {}))
     return version == 1 or (version == 2 and entry.path.startswith(f"{prefix}data/"))
+
+
+def generates_key(entry: Entry, table: mounts.Table) -> bool:
+    """Return whether every write of an entry generates a new key."""
+    prefix, body = mounts.containing(table, entry.path), entry.body
+    if table.get(prefix, {}).get("type") == "ssh" and entry.path == f"{prefix}config/ca" and "generate_signing_key" not in body:
+        return not body.get("private_key")
+    asked = (values.same(name, value, True) for name, value in body.items() if GENERATES.fullmatch(str(name)))
+    return not is_secret(entry, table) and any(asked)
 
 
 def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> list[str]:
     """Return the fields of a KV secret that differ. KV stores values unchanged, so they are compared exactly."""
-    if mounts.kv_version(table[mounts.containing(table, entry.path)]) == 1:
+    if _kv.version(table[mounts.containing(table, entry.path)]) == 1:
         return [name for name, value in entry.data.items() if name not in actual or actual[name] != value]
     stored, wanted = actual.get("data") or {}, entry.data.get("data") or {}
     undeclared = "data" in entry.data and set(stored) - set(entry.body["data"])
     return ["data"] if undeclared or any(key not in stored or stored[key] != value for key, value in wanted.items()) else []
+
+
+def listed_fields(client: Client, path: str) -> list[str]:
+    """Return the fields that the help of a path lists, or none if it has no help."""
+    try:
+        return PARAMETER.findall(str(client.get(f"{_kv.quoted(path)}?help=1").body.get("help")))
+    except ApiError:
+        return []
 
 
 def check_spelling(client: Client, entry: Entry) -> None:
@@ -116,10 +162,7 @@ def check_spelling(client: Client, entry: Entry) -> None:
     Servers ignore such a field silently. Other unlisted fields pass, because some paths accept fields that their help leaves out.
     Auth methods list all their fields, so there a write-only field, which cannot be verified afterwards, must be listed.
     """
-    try:
-        listed = PARAMETER.findall(str(client.get(f"{escaped(entry.path)}?help=1").body.get("help")))
-    except ApiError:
-        return
+    listed = listed_fields(client, entry.path)
     for name in identity.api_fields(entry).body:
         if name not in listed and (hint := suggestion(name, listed, TYPO_SIMILARITY)):
             raise RaftError(f"{entry.path} has no field {name}{hint}")
@@ -127,9 +170,29 @@ def check_spelling(client: Client, entry: Entry) -> None:
             raise RaftError(f"{entry.path} has no field {name}; check its spelling")
 
 
-def write(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> list[str]:
-    """Write all fields of an entry, because some paths reset the fields that are left out. Return the server's warnings."""
+def write(client: Client, waiter: Waiter, change: Change, table: mounts.Table) -> None:
+    """Write all fields of an entry, because some paths reset the fields that are left out."""
+    entry = change.entry
     if identity.kind_of(entry):
         identity.write(client, entry, table)
-        return []
-    return list(request(waiter, lambda: client.put(escaped(entry.path), entry.body)).body.get("warnings") or ())
+        return
+    path, body = _kv.quoted(entry.path), {name: value for name, value in entry.body.items() if name != SENT_TO}
+    try:
+        request(waiter, lambda: client.put(path, body))
+    except ApiError as exc:
+        if not (exc.says(CAS_REQUIRED) or (exc.says("check-and-set") and "options" in body)):
+            raise
+        client.put(path, {**body, **_check_and_set(client, change)})
+
+
+def _check_and_set(client: Client, change: Change) -> Fields:
+    """Return the fields that let a write succeed only if the object is still at the version that was compared."""
+    path, actual = change.entry.path, change.actual or {}
+    if path.startswith("sys/"):
+        return {"cas": actual.get("version", -1)}
+    if not change.secret:
+        return {"metadata_cas": actual.get("current_metadata_version", 0)}
+    if not actual:  # A deleted secret has a version too.
+        found = client.get(_kv.quoted(path), ok=(200, 404))
+        actual = found.data if found.status == 404 else {}
+    return {"options": {"cas": (actual.get("metadata") or {}).get("version", 0)}}

@@ -10,6 +10,7 @@ import contextlib
 import re
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._config import mounts, objects
@@ -39,7 +40,7 @@ def parse(given: t.Iterable[t.Any]) -> list[str]:
 def undeclared(client: Client, waiter: Waiter, directory: str, entries: t.Sequence[Entry], table: mounts.Table) -> list[str]:
     """Return the paths below `directory` that no entry names, except for built-in objects and those of the playbooks."""
     prefix = mounts.containing(table, directory)
-    version = mounts.kv_version(table.get(prefix, {}))
+    version = _kv.version(table.get(prefix, {}))
     if version == 2 and not f"{directory}/".startswith(f"{prefix}metadata/"):
         raise RaftError(f"{directory} cannot be pruned: a KV version 2 mount lists its secrets below {prefix}metadata")
 

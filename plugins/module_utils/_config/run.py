@@ -6,17 +6,22 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import functools
 import json
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, objects, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._config import accessors, identity, mounts, objects, pruning, spelling
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Entry, escaped, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._config.client import ConfigClient
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Configuration, Entry, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._config.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
@@ -30,45 +35,45 @@ def destroys_data(entry: Entry) -> bool:
     return not entry.present and (entry.is_mount or entry.path.startswith("sys/namespaces/"))
 
 
-@dataclasses.dataclass
 class Run:
-    """One application of a configuration: call `plan`, and then `apply` unless in check mode.
+    """One application of a configuration to one namespace, whose mounts are in `table`.
 
-    With `resend`, entries that have write-only fields are written even if their other fields match. `done` lists the changes that were
-    made, also after an error.
+    Call `plan`, and then `write` and `delete` unless in check mode. `done` lists the changes that were made, also after an error.
     """
 
-    client: Client
-    waiter: Waiter
-    entries: t.Sequence[Entry]
-    prune: t.Sequence[str] = ()
-    resend: bool = False
-    allow_unmount: bool = False
-    warnings: list[str] = dataclasses.field(default_factory=list)
-    done: list[Change] = dataclasses.field(default_factory=list)
-    _table: mounts.Table = dataclasses.field(default_factory=dict)
+    def __init__(self, client: ConfigClient, waiter: Waiter, wanted: Configuration, table: mounts.Table) -> None:
+        self.client, self.waiter, self.wanted, self._table = client, waiter, wanted, table
+        self.entries, self.prune, self.warnings = wanted.entries, wanted.prune, client.warnings
+        self.done: list[Change] = []
+        self._record = Record(client, table)
+        self._declared = {entry.path: entry for entry in wanted.entries}
 
     def plan(self) -> list[Change]:
         """Return the changes that are due, in their order. Raise RaftError if one of them cannot be made."""
-        self._table = mounts.read_table(self.client)
+        paths = [entry.path for entry in self._objects if entry.present]
+        if unknown := [path for path in self.wanted.resend if path not in paths]:
+            raise RaftError(
+                f"{unknown[0]} cannot be sent again, because no entry below a mount has that path{suggestion(unknown[0], paths)}"
+            )
         for entry in self._mounts:
             mounts.check(entry, self._table)
         future = self._future_table()
         for entry in self._objects:
             objects.check(entry, future)
+            self.warnings += accessors.check(entry, future)
         self._check_names(future)
         identity.check(self.client, self._objects, future)
         self._check_absent()
         of_mounts = [change for change in (mounts.compare(entry, self._table) for entry in self._mounts) if change.is_due]
         changes = [
             *(change for change in of_mounts if change.entry.present),
-            *filter(self._must_write, self._compare_objects(future)),
+            *self._due_objects(future),
             *self._pruned(future),
             *(change for change in of_mounts if not change.entry.present),
         ]
         self._check_spelling(changes, future)
         removed = [change.entry.path for change in changes if destroys_data(change.entry)]
-        if removed and not self.allow_unmount:
+        if removed and not self.wanted.allow_unmount:
             raise Refused(
                 f"removing {', '.join(removed)} would delete all data in it; to confirm, set allow_unmount (in the playbooks: "
                 "holdfast_confirm=NAME, with the name of the cluster)"
@@ -80,8 +85,8 @@ class Run:
         capabilities.check(self.client, {entry.path: capabilities.UPDATE if entry.present else capabilities.DELETE for entry in existing})
         return changes
 
-    def apply(self, changes: t.Sequence[Change]) -> None:
-        """Make the planned changes. Nothing is deleted until all other entries are in place and verified."""
+    def write(self, changes: t.Sequence[Change]) -> None:
+        """Make the planned changes, except for the deletions, and verify them."""
         enabled = {change.entry.path for change in changes if change.entry.is_mount and change.entry.present}
         for entry in self._mounts:
             if entry.path in enabled and entry.present and (change := mounts.compare(entry, self._table)).is_due:
@@ -91,16 +96,26 @@ class Run:
         # A new mount may come with objects, such as its default settings.
         due = changes
         if enabled:
-            due = list(filter(self._must_write, self._compare_objects(self._table)))
+            due = self._due_objects(self._table)
             self._check_spelling(due, self._table)
-        for change in due:
-            if change.entry.present and not change.entry.is_mount:
-                self._send(change)
+        try:
+            for change in due:
+                if change.entry.present and not change.entry.is_mount:
+                    self._write(change)
+        except RaftError:
+            with contextlib.suppress(RaftError):
+                self._record.save()
+            raise
+        self._record.save()
         if self.done:
             self._verify()
+
+    def delete(self, changes: t.Sequence[Change]) -> None:
+        """Make the planned deletions. Call this only when all other entries are in place."""
         for change in changes:
             if not change.entry.present:
-                self._send(change)
+                objects.request(self.waiter, functools.partial(self.client.delete, _kv.quoted(change.entry.path)))
+                self.done.append(change)
 
     @property
     def _mounts(self) -> list[Entry]:
@@ -144,7 +159,8 @@ class Run:
 
     def _check_spelling(self, changes: t.Sequence[Change], table: mounts.Table) -> None:
         """Raise RaftError for a misspelt field. Of the objects in one directory that have the same fields, only one is checked."""
-        entries = [change.entry for change in changes if change.entry.present and not (change.entry.is_mount or change.secret)]
+        written = [self._declared[change.entry.path] for change in changes if change.entry.present]
+        entries = [entry for entry in written if not (entry.is_mount or objects.is_secret(entry, table))]
         for entry in {(entry.path.rpartition("/")[0], *entry.body): entry for entry in reversed(entries)}.values():
             if self._is_served(entry.path, table):
                 objects.check_spelling(self.client, entry)
@@ -154,23 +170,46 @@ class Run:
         prefix = mounts.containing(table, path)
         if not prefix:
             return path.startswith(BUILT_IN)
-        return prefix in self._table and mounts.kv_version(self._table[prefix]) == mounts.kv_version(table[prefix])
+        return prefix in self._table and _kv.version(self._table[prefix]) == _kv.version(table[prefix])
 
-    def _must_write(self, change: Change) -> bool:
-        return change.is_due or (self.resend and bool(change.entry.write_only))
+    def _due_objects(self, table: mounts.Table) -> list[Change]:
+        return [change for change in self._compare_objects(table) if self._must_write(change, table)]
+
+    def _must_write(self, change: Change, table: mounts.Table) -> bool:
+        """Return whether an entry is written or deleted. Raise Refused if that would replace a generated key without consent."""
+        entry, resent = change.entry, self.wanted.resend_all and bool(change.entry.write_only)
+        if entry.path in self.wanted.resend:
+            return True
+        if change.actual is None or not entry.present or not objects.generates_key(entry, table):
+            return change.is_due or resent
+        advice = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
+        if change.fields:
+            raise Refused(f"{entry.path} differs in {', '.join(change.fields)}, and writing it would generate a new key. {advice}")
+        if resent:
+            self.warnings.append(f"{entry.path} is not sent again, because that would generate a new key. {advice}")
+        return False
+
+    def _compare(self, client: Client, entry: Entry, table: mounts.Table) -> Change:
+        """Compare an object with its entry, regardless of the record."""
+        entry = accessors.resolved(entry, table)
+        if not self._is_served(entry.path, table):
+            return Change(entry, None, secret=objects.is_secret(entry, table))
+        return objects.compare(client, self.waiter, entry, table)
+
+    def _settled(self, change: Change, table: mounts.Table) -> Change:
+        """Return a comparison without the fields that only seem to differ."""
+        if change.actual and not self._record.knows(change.entry.path) and objects.generates_key(change.entry, table):
+            # Its instructions are never returned, and nothing tells with which ones the key was made.
+            return dataclasses.replace(change, fields=[name for name in change.fields if name in change.actual])
+        return self._record.applied(change)
 
     def _compare_objects(self, table: mounts.Table) -> list[Change]:
         """Compare every object that is not a mount with its entry. Those in mounts that do not exist yet count as missing."""
         entries = self._objects
 
         def compare_share(first: int) -> list[Change]:
-            client = Client(self.client.url, self.client.settings) if first else self.client
-            return [
-                objects.compare(client, self.waiter, entry, table)
-                if self._is_served(entry.path, table)
-                else Change(entry, None, secret=objects.is_secret(entry, table))
-                for entry in entries[first::count]
-            ]
+            client = ConfigClient(self.client.url, self.client.settings, [], {}) if first else self.client
+            return [self._settled(self._compare(client, entry, table), table) for entry in entries[first::count]]
 
         count = min(CONNECTIONS, len(entries) // CONNECTIONS + 1)
         found = {change.entry.path: change for share in for_each(range(count), compare_share) for change in share}
@@ -190,13 +229,30 @@ class Run:
         self.warnings += [f"{path} is not pruned, because the token of this run has that policy" for path in paths if path in own]
         return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own]
 
-    def _send(self, change: Change) -> None:
-        entry = change.entry
-        if entry.present:
-            self.warnings += [f"{entry.path}: {text}" for text in objects.write(self.client, self.waiter, entry, self._table)]
-        else:
-            objects.request(self.waiter, lambda: self.client.delete(escaped(entry.path)))
+    def _write(self, change: Change) -> None:
+        """Write an object, and record the fields that the server has accepted in a form of its own."""
+        objects.write(self.client, self.waiter, change, self._table)
         self.done.append(change)
+        entry = self._declared[change.entry.path]
+        if objects.is_secret(entry, self._table):
+            return
+        after, listed = self._compare(self.client, entry, self._table), functools.partial(objects.listed_fields, self.client, entry.path)
+        actual = after.actual or {}
+        accepted = [
+            name
+            for name in after.fields
+            if name == objects.SENT_TO
+            or self._record.has(after, name)
+            or (name not in identity.NAMED and spelling.is_accepted(name, change.actual, after, listed))
+        ]
+        if objects.SENT_TO in actual:  # Nothing can be read back, so only the help can tell a mistyped field.
+            accepted += [name for name in after.fields if name in listed()]
+        for name in accepted:
+            if name in actual and not (
+                after.secret or self._record.has(after, name) or spelling.resembles(after.entry.data[name], actual[name])
+            ):
+                self.warnings.append(f"{entry.path}: the server has stored {name} as {_shown(actual[name])}")
+        self._record.keep(after, accepted)
 
     def _verify(self) -> None:
         """Read everything again. Raise RaftError if an object still differs, since it would otherwise change on every run."""
@@ -214,11 +270,17 @@ def mismatches(change: Change) -> list[str]:
         return [f"{path} does not exist after it was written, so it may be an action and not an object"]
     found = []
     for name in change.fields:
-        if change.secret:
+        if objects.SENT_TO in actual:
+            found.append(f"{path} has no field {name}; check its spelling")
+        elif change.secret:
             found.append(f"{path}: {name} differs, so another entry or client may write it too")
         elif name in actual:
-            found.append(f"{path}: {name} is {json.dumps(actual[name])[:SHOWN_CHARACTERS]} on the server; write it that way")
+            found.append(f"{path}: {name} is {_shown(actual[name])} on the server; write it that way")
         else:
             hint = suggestion(name, actual) or "; check its spelling, or move it to write_only if the server never returns it"
             found.append(f"{path} has no field {name}{hint}")
     return found
+
+
+def _shown(value: t.Any) -> str:
+    return json.dumps(value)[:SHOWN_CHARACTERS]

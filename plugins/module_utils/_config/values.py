@@ -20,6 +20,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
 
 BOOLEANS = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False, "": False}
+# Fields that are returned under another name. The record finds that name by the value, unless the value is empty.
+RENAMED = {"root_rotation_statements": "root_credentials_rotate_statements", "bound_cidr_list": "secret_id_bound_cidrs"}
 
 
 def differing(wanted: Fields, actual: Fields) -> list[str]:
@@ -34,6 +36,8 @@ def differing(wanted: Fields, actual: Fields) -> list[str]:
             return same(name, value, actual[name])
         if f"token_{name}" in actual:
             return same(name, value, actual[f"token_{name}"])
+        if is_empty(value) and RENAMED.get(name) in actual.keys() - wanted.keys():
+            return is_empty(actual[RENAMED[name]])
         return is_empty(value) and not suggestion(name, set(actual) - set(wanted))
 
     return [name for name, value in wanted.items() if not matches(name, value)]

@@ -6,20 +6,21 @@
 
 from __future__ import annotations
 
+import re
 import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, on_host, only_if, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 
 MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this size.
 SPARE_DESCRIPTORS = 8
 ENOUGH_DESCRIPTORS = 65536
-NO_QUORUM = "The cluster has no leader until a quorum of voters is back. If that is impossible, see docs/quorum-loss.md"
-EXIT_LINES = 8  # the last log lines of a server that has exited, including those that systemd adds
-MAX_QUOTE = 300  # characters of a log line
+NO_QUORUM = "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+REBUILD = 'follow "Rebuild a lost cluster" in docs/backup-and-restore.md'
 
 
 def not_initialized(evidence: Evidence) -> t.Iterator[Fault]:
@@ -27,7 +28,7 @@ def not_initialized(evidence: Evidence) -> t.Iterator[Fault]:
     if all(node.reachable and not node.initialized for node in evidence.nodes):
         if evidence.controller.has_keys:
             cause = "no server is initialised, although this controller has the cluster's keys: the servers have lost their data"
-            yield Fault("", cause, 'Bring their data directories back, or follow "Recover from a snapshot" in docs/quorum-loss.md')
+            yield Fault("", cause, f"Bring their data directories back. Recover from a snapshot only if they are lost: {REBUILD}")
         elif evidence.managed:
             yield Fault("", "no server is initialised", "Build the cluster", [playbook("build")])
         else:
@@ -96,6 +97,9 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Fault | Non
     if expiry is not None and expiry <= evidence.observed.time:
         cause = f"the certificate of {server.label} expired on {time.strftime('%Y-%m-%d', time.gmtime(expiry))} ({error})"
         return Fault(server.name, cause, *remedies.renew_certificate(evidence, server))
+    if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):  # These come from the server.
+        remedy = "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and BAO_CLIENT_KEY"
+        return Fault(server.name, f"{server.label} demands a client certificate ({error})", remedy)
     if "mismatch" in error.lower() or "doesn't match" in error:
         names = ", ".join(server.probe.certificate_names) or "another name"
         remedy = f"Set holdfast_tls_server_name to that name, or holdfast_node_api_addr of {server.name} to an address with that name"
@@ -120,7 +124,7 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
     states = ", ".join(f"{s.name} {'cannot be reached' if s in unreached else 'has no data of this cluster'}" for s in lost)
     cause = f"the cluster has lost its quorum: it needs {evidence.quorum} of its {len(evidence.voters)} voters, and {states}"
     if all(server in unreached or server.empty for server in evidence.servers):
-        yield Fault("", cause, "Start the hosts that have data. If none is left, build a new cluster and restore a snapshot")
+        yield Fault("", cause, f"Start the hosts that have data. If none is left, {REBUILD}")
         return
     removed = {"remove": ",".join(server.name for server in unreached)} if unreached else {}
     yield Fault(
@@ -131,6 +135,25 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
     )
 
 
+def _quoted(servers: t.Iterable[ServerFacts]) -> str:
+    """Return a sentence with the first error in the logs of these servers, to follow a cause, or ""."""
+    return next((f". The log of {server.name} says: {error}" for server in servers for error in server.report.errors), "")
+
+
+def no_active_server(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a cluster that elects a leader, which then cannot become active. Only OpenBao and Vault know this state."""
+    failing = [server for server in evidence.servers if server.unsealed and any(SETUP_FAILED in error for error in server.report.errors)]
+    if failing and not evidence.observed.leader:
+        restarts = [command for server in evidence.servers if server.unsealed for command in remedies.restart(evidence, server)]
+        yield Fault(
+            "",
+            f"no server is active, because each one fails after it has been elected{_quoted(failing)}",
+            f"Correct that cause, which is probably the last change of {'the inventory' if evidence.managed else 'their configuration'}, "
+            "and restart the servers",
+            only_if("the cause is corrected", restarts),
+        )
+
+
 def no_leader(evidence: Evidence) -> t.Iterator[Fault]:
     """Find a cluster in which enough servers run and still none is elected. Otherwise the other servers' faults are the cause."""
     running = [server for server in evidence.voters if server.unsealed and not evidence.is_foreign(server)]
@@ -139,7 +162,7 @@ def no_leader(evidence: Evidence) -> t.Iterator[Fault]:
     recovery = remedies.recover_quorum(evidence, "the addresses have changed", recover_despite_quorum="true")
     yield Fault(
         "",
-        f"the cluster has no leader, although {', '.join(server.name for server in running)} are unsealed",
+        f"the cluster has no leader that is active, although {', '.join(server.name for server in running)} are unsealed{_quoted(running)}",
         "An election takes up to 30 seconds. If it does not end, too few voters reach each other: start any others, and open the cluster "
         "port. If their addresses have changed, recover the quorum (docs/quorum-loss.md)",
         recovery if len(running) == len(evidence.voters) else [],
@@ -158,6 +181,11 @@ def audit_blocked(evidence: Evidence) -> t.Iterator[Fault]:
             "Free some space for the audit log or repair the audit device, and then make the server reopen it",
             [remedies.systemctl(leader, "reload")],
         )
+
+
+def outage(evidence: Evidence) -> str:
+    """Return why no request is served although a quorum of servers is unsealed, or ""."""
+    return next((fault.cause for check in (no_leader, audit_blocked) for fault in check(evidence)), "")
 
 
 def damaged_data(evidence: Evidence, server: ServerFacts) -> Fault | None:
@@ -208,7 +236,7 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Fault | None:
     remedy = f"If it is only slow, set BAO_CLIENT_TIMEOUT. If it hangs, restart it. {remedies.show_log(server)}"
     hangs = server.member is not None and server.member.healthy is False  # The leader does not hear from it either.
     commands = only_if("it hangs", remedies.restart(evidence, server)) if hangs else []
-    return Fault(server.name, f"{server.label} does not respond ({error})", remedy, commands)
+    return Fault(server.name, f"{server.label} does not respond ({error}){_quoted([server])}", remedy, commands)
 
 
 def sealed(evidence: Evidence, server: ServerFacts) -> Fault | None:

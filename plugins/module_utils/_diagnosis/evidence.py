@@ -15,7 +15,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.record impor
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 
 Port = t.Literal["open", "refused", "silent"]
-CERTIFICATE_DAYS = 14
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,6 +23,7 @@ class Probe:
 
     - `port`: `refused` means that the host is up and nothing listens. `silent` means that the host was not reached.
     - `certificate_expiry`, `certificate_names`: of the certificate that the listener presents. The expiry is a Unix time.
+    - `certificate_lifetime`: the seconds for which that certificate was issued.
     - `free_bytes`: the free space for data, from the server's metrics.
     - `behind`: the server responds, and has not applied the leader's latest log entry.
     """
@@ -31,6 +31,7 @@ class Probe:
     port: Port = "open"
     certificate_expiry: float | None = None
     certificate_names: t.Sequence[str] = ()
+    certificate_lifetime: float | None = None
     free_bytes: float | None = None
     behind: bool = False
 
@@ -91,6 +92,7 @@ class HostReport:
     open_files_hard_limit: int = 0
     certificate_expiry: float | None = None  # of the file on the host
     log: t.Sequence[str] = ()
+    errors: t.Sequence[str] = ()
     commands: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def logged(self, *phrases: str, last: int = 0) -> str:
@@ -126,6 +128,7 @@ class Controller:
     - `has_keys`: unseal keys or recovery keys are stored here, so the cluster has existed.
     - `in_database`: the data is in PostgreSQL, and Raft only elects the leader.
     - `has_schedule`: the inventory asks for scheduled snapshots, and `snapshot_target` is its place for them.
+    - `certificate_days`: the operator's own limit for a certificate's remaining time, if there is one.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
     """
@@ -137,7 +140,7 @@ class Controller:
     in_database: bool = False
     has_schedule: bool = False
     snapshot_target: str = ""
-    certificate_days: int = CERTIFICATE_DAYS
+    certificate_days: int | None = None
     missing_files: t.Sequence[str] = ()
     wrong_keys: t.Sequence[str] = ()
     old_keys: str = ""

@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._address import endp
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, lagging
@@ -40,9 +41,7 @@ def listener(url: str, settings: Settings) -> Probe:
         connection = socket.create_connection((host, port), timeout=min(settings.timeout, LISTENER_TIMEOUT_S))
     except (OSError, ValueError) as exc:
         return Probe("refused" if isinstance(exc, ConnectionRefusedError) else "silent")
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
+    context = unverified_context()
     with connection, contextlib.suppress(OSError, ValueError):
         if url.startswith("https:"):
             with context.wrap_socket(connection, server_hostname=settings.tls_server_name or host) as stream:
@@ -50,14 +49,15 @@ def listener(url: str, settings: Settings) -> Probe:
     return Probe("open")
 
 
-def describe_certificate(pem: str) -> tuple[float | None, list[str]]:
-    """Return the expiry and the names of the first certificate in `pem`. The expiry is None if it cannot be read."""
+def describe_certificate(pem: str) -> tuple[float | None, list[str], float | None]:
+    """Return the expiry, the names and the lifetime of the first certificate in `pem`. The times are None if it cannot be read."""
     try:
         x509.require_library()
         certificate = x509.load_all(pem.encode())[0]
-        return x509.not_after(certificate).timestamp(), x509.host_names(certificate)
+        expiry = x509.not_after(certificate).timestamp()
+        return expiry, x509.host_names(certificate), expiry - x509.not_before(certificate).timestamp()
     except (RaftError, ValueError):
-        return None, []
+        return None, [], None
 
 
 def from_status(node: Node) -> Probe:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import math
 import statistics
 import time
 import typing as t
@@ -18,6 +19,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, Fault, on_host, playbook
 
 DAY_S = 86400
+CERTIFICATE_WARNING_S = 14 * DAY_S
+CERTIFICATE_WARNING_SHARE = 0.2  # of a short lifetime; ACME clients renew when a third is left
 MAX_CLOCK_SKEW_S = 10
 RECENT_ELECTION_S = 300
 MANY_LOST_ELECTIONS = 3
@@ -62,8 +65,9 @@ def certificate_not_loaded(_evidence: Evidence, server: ServerFacts) -> Fault | 
 
 def certificate_expiring(evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a certificate that expires soon."""
-    expiry = server.probe.certificate_expiry
-    if expiry is None or expiry - evidence.observed.time > evidence.controller.certificate_days * DAY_S:
+    expiry, days = server.probe.certificate_expiry, evidence.controller.certificate_days
+    default = min(CERTIFICATE_WARNING_S, CERTIFICATE_WARNING_SHARE * (server.probe.certificate_lifetime or math.inf))
+    if expiry is None or expiry - evidence.observed.time > (default if days is None else days * DAY_S):
         return None
     cause = f"the certificate of {server.label} expires on {_date(expiry)}"
     return Fault(server.name, cause, *remedies.renew_certificate(evidence, server))

@@ -13,13 +13,13 @@ import http
 import json
 import time
 import typing as t
-from urllib.parse import quote
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError, Sealed
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
-ATTEMPTS, PAUSE_S = 120, 0.5  # For a KV engine that is still upgrading its data, and for rate limits.
 MAX_NAMES = 5  # In a message.
 OBJECTS = {"mounts": "mount", "auth_methods": "auth method", "policies": "policy"}
 
@@ -31,14 +31,16 @@ class Contents:
     - `objects`: the names of its mounts, auth methods and policies, by the keys of `OBJECTS`.
     - `secrets`: the number of KV secrets that have a readable version. The snapshot job's record does not count.
     - `hashes`: the hash of each version of each secret, by its name.
-    - `expiring`: the names of the versions that the server will delete by itself.
+    - `expiring`: the Unix time at which the server will delete a version by itself, by the version's name.
+    - `broken`: the mounts and auth methods that are listed, but serve no request.
     - `sealed`: the namespaces that have a seal of their own, and so were not read.
     """
 
     objects: dict[str, set[str]] = dataclasses.field(default_factory=lambda: {kind: set() for kind in OBJECTS})
     secrets: int = 0
     hashes: dict[str, bytes] = dataclasses.field(default_factory=dict)
-    expiring: set[str] = dataclasses.field(default_factory=set)
+    expiring: dict[str, float] = dataclasses.field(default_factory=dict)
+    broken: set[str] = dataclasses.field(default_factory=set)
     sealed: list[str] = dataclasses.field(default_factory=list)
 
     @property
@@ -51,12 +53,14 @@ class Contents:
 
     def check_kept_in(self, later: Contents) -> None:
         """Raise RaftError if `later` lacks any of these contents, or has other secrets."""
-        expired = self.expiring - set(later.hashes)
+        expired = {name for name, deletion in self.expiring.items() if _kv.is_due(deletion, time.time())} - set(later.hashes)
         changed = sorted(name for name in {*self.hashes, *later.hashes} - expired if self.hashes.get(name) != later.hashes.get(name))
         if changed:
-            raise RaftError(f"these secrets differ: {_some(changed)}")
+            raise RaftError(f"these secrets differ: {shortened(changed, MAX_NAMES)}")
         if missing := self.missing_in(later):
-            raise RaftError(f"these are missing: {_some(missing)}")
+            raise RaftError(f"these are missing: {shortened(missing, MAX_NAMES)}")
+        if broken := sorted(later.broken - self.broken):
+            raise RaftError(f"these no longer serve requests: {shortened(broken, MAX_NAMES)}")
 
 
 class Reader:
@@ -69,7 +73,7 @@ class Reader:
         """Return the contents. Raise RaftError if anything cannot be read."""
         with contextlib.suppress(ApiError):  # A rate limit of the original would only slow the drill down.
             for name in self._keys("sys/quotas/rate-limit/"):
-                self._api.request("DELETE", f"sys/quotas/rate-limit/{quote(name)}")
+                self._api.request("DELETE", f"sys/quotas/rate-limit/{_kv.quoted(name)}")
         self._namespace("")
         return self._found
 
@@ -78,9 +82,11 @@ class Reader:
         names = (mounts, self._get(f"{prefix}sys/auth"), self._keys(f"{prefix}sys/policies/acl/"))
         for kind, found in zip(OBJECTS, names):
             self._found.objects[kind].update(prefix + name for name in found)
+        paths = [prefix + path for path in (*mounts, *(f"auth/{name}" for name in names[1]))]
+        self._found.broken.update(path for path in paths if is_broken(self._api, path))
         for path, mount in mounts.items():
-            if mount["type"] in ("kv", "generic"):
-                self._engine(prefix + path, versioned=str((mount.get("options") or {}).get("version")) == "2")
+            if mount["type"] in _kv.ENGINES:
+                self._engine(prefix + path, versioned=_kv.version(mount) == 2)
         for child in self._keys(f"{prefix}sys/namespaces/"):
             try:
                 self._namespace(prefix + child)
@@ -106,14 +112,14 @@ class Reader:
         for number, version in (self._get(f"{mount}metadata/{path}").get("versions") or {}).items():
             if version.get("destroyed"):
                 continue
-            name = f"{mount}{path} (version {number})"
+            name, deletion = f"{mount}{path} (version {number})", _kv.deletion_time(version)
             try:
                 self._found.hashes[name] = _hash(self._get(f"{mount}data/{path}", f"?version={number}")["data"])
             except NotFound:
-                if not version.get("deletion_time"):
+                if not _kv.is_due(deletion, time.time()):
                     raise
-            if version.get("deletion_time"):
-                self._found.expiring.add(name)
+            if deletion:
+                self._found.expiring[name] = deletion
         self._found.secrets += len(self._found.hashes) > before
 
     def _keys(self, path: str) -> list[str]:
@@ -125,22 +131,22 @@ class Reader:
             return []
 
     def _get(self, path: str, query: str = "") -> Body:
-        attempt, encoded = 1, quote(path).replace("//", "/%2F")  # A server redirects a path with two slashes in a row.
-        while True:
-            try:
-                return self._api.request("GET", encoded + query).get("data") or {}
-            except ApiError as exc:
-                if attempt == ATTEMPTS or not (exc.status == http.HTTPStatus.TOO_MANY_REQUESTS or exc.says("upgrading")):
-                    reason = "; ".join(exc.errors) or "no reason given"
-                    raise type(exc)(f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors) from None
-            attempt += 1
-            time.sleep(PAUSE_S)
+        target = _kv.quoted(path) + query
+        try:
+            return _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]).get("data") or {}
+        except ApiError as exc:
+            reason = "; ".join(exc.errors) or "no reason given"
+            raise type(exc)(f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors) from None
 
 
 def _hash(data: t.Any) -> bytes:
     return hashlib.sha256(json.dumps(data, sort_keys=True).encode()).digest()
 
 
-def _some(names: t.Sequence[str]) -> str:
-    more = f" and {len(names) - MAX_NAMES} more" if len(names) > MAX_NAMES else ""
-    return ", ".join(names[:MAX_NAMES]) + more
+def is_broken(api: Api, mount: str) -> bool:
+    """Return whether a mount fails to show its help. A server keeps a mount whose type it no longer knows, and fails there."""
+    try:
+        _kv.retry(lambda: api.request("GET", f"{_kv.quoted(mount)}?help=1"), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
+    except ApiError as exc:
+        return exc.says("backend is nil") or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR
+    return False

@@ -17,6 +17,7 @@ import json
 import os
 import pathlib
 import resource
+import subprocess
 import sys
 import threading
 import time
@@ -25,11 +26,13 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import CHUNK, Target
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory, sandbox
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory, relay, sandbox
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.key_service import KeyService, key_service
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import ARCHIVE_ONLY, FAILED, PASSED, REFUSED, Report
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import UNIT_PROPERTIES, Settings, read_environment
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, compatibility
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
@@ -44,10 +47,11 @@ OUTPUT = threading.Lock()  # Keeps the heartbeat out of the report.
 
 
 class Drill:
-    """One drill on this host. It fills in `report` as it proceeds."""
+    """One drill on this host. It fills in `report` as it proceeds. `result` is what the program in the sandbox returns besides."""
 
     def __init__(self, order: Order, program: t.BinaryIO, report: Report) -> None:
         self._order, self._report = order, report
+        self.result: t.Any = None
         self._schedule = Schedule(**order.schedule) if order.schedule else None
         self._snapshot = _anonymous_file()
         self._files = {sandbox.PROGRAM: program, sandbox.SNAPSHOT: self._snapshot}
@@ -67,16 +71,18 @@ class Drill:
         name = SnapshotName.parse(report.file)
         if made := name.time if name else described.made:
             report.age_seconds = max(0, int(now - made))
-        begun = None
-        if contents.seal_type in ("shamir", "static"):
+        begun, needs_service = None, contents.seal_type not in ("shamir", "static")
+        try:
             memory.check(described.size, self._package_size, taken=report.size + self._package_size)
-            begun = self._restore(contents, time.monotonic() - began)
+            begun = self._restore(contents, self._key_service(contents.seal_type) if needs_service else None, time.monotonic() - began)
             report.verdict = PASSED
-        else:
+        except Refused as exc:
+            if not needs_service:
+                raise
             report.verdict = ARCHIVE_ONLY
-            report.reason = (
+            report.reason = order.hidden(
                 f"it is complete and undamaged, but it was not restored{' and the upgrade was not rehearsed' if order.package else ''}, "
-                f"because the seal {contents.seal_type} needs a key service, which the sandbox cannot reach"
+                f"because {exc}"
             )
         if selection and self._schedule:
             selection.check_not_rebuilt(report.counts.get("secrets"))
@@ -104,17 +110,35 @@ class Drill:
             raise ArchiveError(str(exc).replace(path, self._report.file)) from None
         return described, contents
 
-    def _restore(self, contents: SnapshotContents, elapsed: float) -> int:
+    def _key_service(self, kind: str) -> KeyService:
+        """Return the key service of the host's server. Raise Refused unless it works."""
+        order, environment = self._order, {}
+        if order.unit:
+            command = ["systemctl", "show", "-p", UNIT_PROPERTIES, order.unit]
+            shown = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False).stdout
+            environment = dict(Settings.of_unit(shown).environment)
+        elif order.files:
+            environment = read_environment([f"{os.path.dirname(order.files[0])}/environment"])
+        service = key_service(kind, Settings.of_files(order.program, order.files, environment), order.seal)
+        service.check()
+        return service
+
+    def _restore(self, contents: SnapshotContents, service: KeyService | None, elapsed: float) -> int:
         """Restore the snapshot in the sandbox, and return the time `begun` of the job's record in it, or 0."""
         order, report = self._order, self._report
         if order.key_error or not order.shares:
             raise Refused(order.key_error or "the controller has no readable unseal or recovery keys. Set holdfast_shares_file")
         keys = seal_keys_for(contents.seal_key_id, order.seal_keys) if contents.seal_type == "static" else {}
-        found = sandbox.run(dataclasses.replace(order, schedule=None, seal_keys=keys), self._files)
+        way_out = relay.Relay(service) if service else None
+        seal, channel = service.seal(relay.URL) if service else {}, way_out.channel if way_out else 0
+        found = sandbox.run(dataclasses.replace(order, schedule=None, seal_keys=keys, seal=seal, relay=channel), self._files)
+        if "error" in found and way_out and way_out.failure:
+            raise Refused(way_out.failure)
         if "restore_seconds" in found:
             report.recovery_seconds, report.version = round(elapsed + found["restore_seconds"], 1), found["version"]
         report.counts, report.upgrade = found.get("counts", {}), found.get("upgrade", {})
         report.warnings += [f"the namespace {name} has a seal of its own, and was not read" for name in found.get("sealed", ())]
+        self.result = found.get("result")
         if "error" in found:
             raise (Refused if found["refused"] else RaftError)(found["error"])
         return int(found.get("begun", 0))
@@ -176,13 +200,16 @@ def main(program: t.BinaryIO) -> None:
     source, began = sys.stdin.buffer, time.monotonic()
     order = Order.read(source)
     report = Report(product=order.product, file="" if order.schedule else order.snapshot)
+    more = {}
     try:
-        Drill(order, program, report).run(source)
+        drill = Drill(order, program, report)
+        drill.run(source)
+        more = {"result": drill.result} if drill.result else {}
     except (RaftError, OSError) as exc:
         report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, order.hidden(str(exc))
     report.total_seconds = round(time.monotonic() - began, 1)
     while source.read(CHUNK):
         pass  # Ansible would report a lost connection if it could not send everything.
     with OUTPUT:
-        sys.stdout.write(f"\n{json.dumps(dataclasses.asdict(report))}\n")
+        sys.stdout.write(f"\n{json.dumps({**dataclasses.asdict(report), **more})}\n")
         sys.stdout.flush()

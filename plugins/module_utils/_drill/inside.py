@@ -23,6 +23,7 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import relay
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Contents, Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.sandbox import SNAPSHOT
@@ -36,13 +37,14 @@ AUDIT_FAILURE = re.compile("failed to audit|handleAuditNonLogical")
 GRACE_S = 10  # The program outside normally enforces the time limit, and reports it.
 
 
-def drill(order: Order, found: dict[str, t.Any]) -> None:
-    """Run the drill, and add each result to `found` as soon as it is known. Raise RaftError if it fails."""
+@contextlib.contextmanager
+def restored(order: Order, found: dict[str, t.Any]) -> t.Iterator[Server]:
+    """Provide a server that has the snapshot's data, and add its version and the time of the restore to `found`."""
     began, server = time.monotonic(), Server(order, SNAPSHOT)
     try:
         server.restore()
         found.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
-        contents = Reader(server.api).read()
+        yield server
     except RaftError:
         if AUDIT_FAILURE.search(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")):
             raise Refused(
@@ -50,6 +52,12 @@ def drill(order: Order, found: dict[str, t.Any]) -> None:
                 "audit device beside the socket device, and save a new snapshot"
             ) from None
         raise
+
+
+def drill(order: Order, found: dict[str, t.Any]) -> None:
+    """Run the drill, and add each result to `found` as soon as it is known. Raise RaftError if it fails."""
+    with restored(order, found) as server:
+        contents = Reader(server.api).read()
     found.update(counts=contents.counts, sealed=contents.sealed)
     with contextlib.suppress(NotFound):
         found["begun"] = record.Record.parse(server.api.request("GET", record.PATH).get("data") or {}).begun
@@ -99,15 +107,17 @@ def _discard_syslog() -> None:
     threading.Thread(target=discard, daemon=True).start()
 
 
-def main() -> None:
+def main(work: t.Callable[[Order, dict[str, t.Any]], None] = drill) -> None:
     order = Order.read(sys.stdin.buffer)
     limit = threading.Timer(order.timeout + GRACE_S, os._exit, [1])
     limit.daemon = True
     limit.start()
     _discard_syslog()
+    if order.relay:
+        relay.listen(order.relay)
     found: dict[str, t.Any] = {}
     try:
-        drill(order, found)
+        work(order, found)
     except RaftError as exc:
         found.update(error=str(exc), refused=isinstance(exc, Refused))
     json.dump(found, sys.stdout)

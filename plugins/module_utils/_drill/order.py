@@ -24,7 +24,10 @@ class Order:
     - `python`: the interpreter with which to install a holdfast archive.
     - `sizes`: the sizes of the `snapshot` and the `package` that follow the order on standard input, in that sequence.
     - `seal_keys`: the static seal keys by their IDs, the current one first.
+    - `seal`: the inventory's seals by type. In the sandbox, it is the seal that uses the relay, and `relay` is the relay's channel.
+    - `unit`, `files`: the server's systemd unit, if it has one, and its configuration files. Their seal counts before that in `seal`.
     - `key_error`: the reason why the controller could not read the keys, if it could not.
+    - `inside`: the module below module_utils whose `main` runs in the sandbox. `task` has its own arguments.
     """
 
     cluster: str
@@ -37,10 +40,21 @@ class Order:
     package: str = ""
     python: str = ""
     sizes: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+    unit: str = ""
+    files: t.Sequence[str] = ()
+    relay: int = 0
     key_error: str = ""
+    inside: str = "_drill.inside"
+    task: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
     schedule: t.Mapping[str, t.Any] | None = dataclasses.field(default=None, repr=False)
     shares: t.Sequence[str] = dataclasses.field(default=(), repr=False)
     seal_keys: t.Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
+    seal: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
+
+    @property
+    def unseals_itself(self) -> bool:
+        """Return whether the server in the sandbox has auto-unseal."""
+        return bool(self.seal_keys or self.relay)
 
     @classmethod
     def read(cls, stream: t.BinaryIO) -> Order:

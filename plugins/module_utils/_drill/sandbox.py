@@ -24,7 +24,7 @@ SYSTEM = ("/bin", "/lib", "/lib64", "/usr/bin", "/usr/lib", "/usr/lib64", "/usr/
 ISOLATION = ("--unshare-all", "--die-with-parent", "--as-pid-1", "--new-session", "--cap-drop", "ALL")
 # OpenBao and Vault create the missing directories of an audit log with mode 0600, and could not enter them without this.
 CAPABILITIES = ("--cap-add", "CAP_DAC_OVERRIDE")
-START = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__.rpartition('.')[0]}.inside import main; main()"
+START = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__.rsplit('.', 2)[0]}.%s import main; main()"
 POLL_S = 0.25
 
 
@@ -42,17 +42,17 @@ def command(places: t.Sequence[str], files: t.Mapping[str, int]) -> list[str]:
 
 
 def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
-    """Run the program of inside.py in the sandbox, and return its findings. `files` are moved there, and closed."""
+    """Run the order's program in the sandbox, and return its findings. `files` are moved there, and closed."""
     for file in files.values():
         file.seek(0)
     descriptors = {name: file.fileno() for name, file in files.items()}
-    python = [os.path.realpath(sys.executable), "-I", "-S", "-c", START, f"{HOME}/{PROGRAM}"]
+    python = [os.path.realpath(sys.executable), "-I", "-S", "-c", START % order.inside, f"{HOME}/{PROGRAM}"]
     with subprocess.Popen(
         [*command(order.places, descriptors), *python],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
-        pass_fds=list(descriptors.values()),
+        pass_fds=[*descriptors.values(), *filter(None, [order.relay])],
         env={"PATH": os.environ.get("PATH", os.defpath), "HOME": HOME, "LC_ALL": "C.UTF-8"},
     ) as process:
         try:

@@ -38,7 +38,8 @@ class Selection(t.NamedTuple):
         except Refused as exc:
             advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
-        newest = {other.cluster_id: other.file for other in stored if other.cluster_id != name.cluster_id and is_latest}
+        others = [other for other in stored if other.cluster_id != name.cluster_id and not other.is_replaced(files)]
+        newest = {other.cluster_id: other.file for other in others if is_latest}
         return cls(name, files[name.file], {file: files[file] for file in newest.values()}, is_named=wanted == name.file)
 
     @property

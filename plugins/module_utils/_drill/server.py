@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import dataclasses
-import http.client
+import http
 import json
 import os
 import pathlib
@@ -17,14 +17,16 @@ import subprocess
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import CHUNK, Api, Body
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._host.log import errors_in
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, VAULT
 
 ADDRESS = "127.0.0.1:8200"  # The sandbox has a loopback interface of its own.
 CONFIGURATION, DATA, LOG = "server.json", "data", "server.log"
 WAIT_S = 120  # For a server to start or to become active, plus a second for each MB of the snapshot.
+STOP_WAIT_S = 15
 KEY_ADVICE = (
     "It is from another cluster or from before a rekey, or the stored keys are wrong. Give its keys in holdfast_restore_shares_file"
 )
@@ -47,6 +49,8 @@ def configuration(order: Order) -> dict[str, t.Any]:
         listener["disable_unauthed_generate_root_endpoints"] = False
     if order.product != HOLDFAST.name:
         listener["max_request_size"] = 1 << 40
+    if order.relay:
+        settings["seal"] = order.seal
     for name, key_id in zip(("current_key", "previous_key"), order.seal_keys):
         settings.setdefault("seal", {"static": {}})["static"].update({name: f"env://{name.upper()}", f"{name}_id": key_id})
     return settings
@@ -69,12 +73,17 @@ class Server:
 
     def restore(self) -> None:
         """Initialize the server, replace its data with the snapshot's, and open that with the order's keys."""
-        self._start(self._order.program)
-        kind = "recovery" if self._order.seal_keys else "secret"
-        keys = self.api.request("PUT", "sys/init", {f"{kind}_shares": 1, f"{kind}_threshold": 1})
+        kind = "recovery" if self._order.unseals_itself else "secret"
+        try:
+            self._start(self._order.program)
+            keys = self.api.request("PUT", "sys/init", {f"{kind}_shares": 1, f"{kind}_threshold": 1})
+        except RaftError as exc:
+            if self._order.relay:  # The seal may need a plugin, for example.
+                raise Refused(f"an empty server does not work with that seal in the sandbox: {exc}") from None
+            raise
         self._unseal(keys.get("keys") or ())
         temporary = dataclasses.replace(self.api, token=keys["root_token"])
-        self._upload(temporary.token)
+        self._upload(temporary)
         os.unlink(self._snapshot)
         self._until(lambda: self.status["sealed"] or _rejects(temporary), "finish the restore")
         self.reopen(self._order.program)  # Only a restart makes the server read the snapshot's number of unseal keys.
@@ -84,6 +93,9 @@ class Server:
         """Stop the server, start `program` on the same data, and unseal it."""
         if self._process:
             self._process.terminate()
+            with contextlib.suppress(subprocess.TimeoutExpired):  # Vault 2.0.1 can deadlock while it stops.
+                self._process.wait(STOP_WAIT_S)
+            self._process.kill()
             self._process.wait()
         self._start(program)
         self._unseal(self._order.shares)
@@ -94,7 +106,7 @@ class Server:
             with open(LOG, "wb") as log:
                 self._process = subprocess.Popen(  # pylint: disable=consider-using-with
                     [program, "server", f"-config={CONFIGURATION}"],
-                    env={**os.environ, **keys},
+                    env={**os.environ, **keys, "AWS_EC2_METADATA_DISABLED": "true"},
                     stdin=subprocess.DEVNULL,
                     stdout=log,
                     stderr=log,
@@ -104,7 +116,7 @@ class Server:
         self._until(lambda: self.status, "start")
 
     def _unseal(self, shares: t.Sequence[str]) -> None:
-        if not self._order.seal_keys:
+        if not self._order.unseals_itself:
             try:
                 opened = any(not self.api.request("PUT", "sys/unseal", {"key": share})["sealed"] for share in shares)
             except ApiError as exc:
@@ -114,29 +126,27 @@ class Server:
                 raise RaftError(f"the snapshot needs {self.status['t']} unseal keys, and there are only {len(shares)}")
         self._until(lambda: self.api.request("GET", "sys/health"), "become active")
 
-    def _upload(self, token: str) -> None:
-        """Send the snapshot. With a static seal it is not forced, so that the server verifies the seal key."""
-        path = f"/v1/sys/storage/raft/snapshot{'' if self._order.seal_keys else '-force'}"
-        headers = {"X-Vault-Token": token, "Content-Length": str(os.path.getsize(self._snapshot))}
+    def _upload(self, api: Api) -> None:
+        """Send the snapshot. With auto-unseal it is not forced, so that the server verifies the seal's key."""
         try:
-            connection = http.client.HTTPConnection(ADDRESS, timeout=self._patience, blocksize=CHUNK)
-            with contextlib.closing(connection), open(self._snapshot, "rb") as stream:
-                connection.request("POST", path, stream, headers)
-                response = connection.getresponse()
-                answer = " ".join(response.read().decode("utf-8", "replace").split())
-        except (OSError, http.client.HTTPException) as exc:
+            with open(self._snapshot, "rb") as stream:
+                api.upload(f"sys/storage/raft/snapshot{'' if self._order.unseals_itself else '-force'}", stream)
+        except Unreachable as exc:
             raise RaftError(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
-        if self._order.seal_keys and "could not verify hash file" in answer:
-            raise RaftError(
-                "the seal key does not open the snapshot. It is from another cluster or from before a rotation, or the stored key is "
-                "wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"
-            )
-        if response.status >= http.HTTPStatus.MULTIPLE_CHOICES:
-            raise RaftError(f"the server rejected the snapshot with status {response.status}: {answer[:300]}")
+        except ApiError as exc:
+            if self._order.relay and exc.says("could not verify hash file"):
+                raise RaftError("the key service cannot decrypt the snapshot. It is from another cluster, or its key is lost") from None
+            if self._order.seal_keys and exc.says("could not verify hash file"):
+                raise RaftError(
+                    "the seal key does not open the snapshot. It is from another cluster or from before a rotation, or the stored key is "
+                    "wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"
+                ) from None
+            reason = "; ".join(exc.errors)[:300] or "no reason given"
+            raise RaftError(f"the server rejected the snapshot with status {exc.status}: {reason}") from None
 
     def _root_token(self) -> str:
         attempt = self.api.request("PUT", "sys/generate-root/attempt", {})
-        kind = "recovery" if self._order.seal_keys else "unseal"
+        kind = "recovery" if self._order.unseals_itself else "unseal"
         try:
             for share in self._order.shares:
                 progress = self.api.request("PUT", "sys/generate-root/update", {"key": share, "nonce": attempt["nonce"]})
@@ -161,8 +171,8 @@ class Server:
     def _last_error(self) -> str:
         """Return a sentence with the last errors in the server's log, or else with its last line."""
         lines = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace").strip().splitlines()
-        errors = [line for line in lines if "error" in line.lower() and "expiration:" not in line] or lines[-1:]
-        return f"Its log says: {' '.join(line.strip()[:400] for line in errors[-2:])}" if errors else "Its log is empty"
+        errors = errors_in([line for line in lines if "expiration:" not in line], time.time()) or lines[-1:]
+        return f"Its log says: {' '.join(errors)}" if errors else "Its log is empty"
 
 
 def _rejects(api: Api) -> bool:

@@ -9,6 +9,8 @@ The server's account has few permissions, and its systemd unit hides several dir
 
 from __future__ import annotations
 
+import contextlib
+import grp
 import itertools
 import os
 import pathlib
@@ -26,6 +28,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
     variables,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import is_orphaned
+from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
 # Hidden by the unit's ProtectHome and PrivateTmp.
@@ -70,6 +73,28 @@ def access_error(options: Options, paths: InstancePaths, home: str, interpreter:
         _plugin_directory(Plugins.of(options, paths.kind), account, unit),
     )
     return next((f"holdfast_node_{fault}" for fault in faults), "")
+
+
+def log_error(options: Options, file: str, unit: bool) -> str:
+    """Return the reason why the server could not open the new audit log `file` after its restart, or "".
+
+    A missing directory is created for it, and the unit will allow the write.
+    """
+    if unit and (not os.path.isabs(file) or file in ("/dev/stdout", "/dev/stderr")):
+        return f"the server's unit does not let it open {file}: use an absolute path, or the word stdout"
+    if not os.path.isabs(file) or file.startswith("/dev/"):
+        return ""
+    account, directory = Account.of(options), os.path.dirname(file)
+    if fault := next(_unreadable("file_path", directory, account, unit), ""):
+        return fault
+    if account.uid is None or not os.path.isdir(directory):
+        return ""
+    gid = pwd.getpwuid(account.uid).pw_gid
+    groups = os.getgrouplist(account.name, gid)
+    with contextlib.suppress(KeyError):  # The run may have to create the group.
+        groups.append(grp.getgrnam(options["group"] or account.name).gr_gid)
+    reason = Writer(account.uid, gid, groups).error(file)
+    return reason and f"the server cannot write {file} ({reason}): give the file and its directory to {account.name}, or name another file"
 
 
 def _directories(options: Options, unit: bool) -> t.Iterator[str]:

@@ -12,11 +12,11 @@ import os
 import pwd
 import shutil
 import stat
-import tempfile
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
@@ -80,18 +80,14 @@ class Changes:
             self.do(f"no {path}", lambda: os.unlink(path))
 
     def _write(self, path: str, content: str, owner: Owner) -> None:
-        handle, partial = tempfile.mkstemp(dir=os.path.dirname(path), prefix=".new-")
-        try:
-            with os.fdopen(handle, "w", encoding="utf-8") as stream:
-                stream.write(content)
-                stream.flush()
-                os.fsync(stream.fileno())
-            _own(partial, owner)
-            self.module.atomic_move(partial, path)
-            _own(path, owner)  # atomic_move copies the old file's attributes
-        finally:
-            if os.path.exists(partial):
-                os.unlink(partial)
+        with _files.temporary_file_for(path) as stream:
+            stream.write(content.encode())
+            stream.flush()
+            os.fsync(stream.fileno())
+            _own(stream.name, owner)
+            self.module.atomic_move(stream.name, path)  # Unlike a plain rename, it sets the SELinux context.
+        _own(path, owner)  # atomic_move copies the old file's attributes
+        _files.sync_name(path)
 
     def account(self, user: str, group: str, home: str) -> None:
         """Create a system account without a shell, if it is missing. `home` is not created.
@@ -169,6 +165,12 @@ def keep(place: str, files: t.Iterable[str]) -> None:
         json.dump(names, stream)
 
 
+def kept_text(place: str, file: str) -> str:
+    """Return the content of the backup copy of `file` in the directory `place`, or "" if there is none."""
+    name = json.loads(text_of(os.path.join(place, LIST)) or "{}").get(file)
+    return text_of(os.path.join(place, name)) if name else ""
+
+
 def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
     """Edit the backup copy of `file` in the directory `place`, replacing its content with `edit(content)`."""
     name = json.loads(text_of(os.path.join(place, LIST)))[file]
@@ -196,13 +198,9 @@ def restore_backup(place: str) -> bool:
 
 def _copy(source: str, target: str) -> None:
     """Copy a file atomically, with its mode, timestamps and owner."""
-    partial = os.path.join(os.path.dirname(target), f".{os.path.basename(target)}.new")
-    if os.path.lexists(partial):
-        os.unlink(partial)
     status = os.stat(source)
-    os.close(os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
-    shutil.copyfile(source, partial)
-    shutil.copystat(source, partial)
-    if os.getuid() == 0:
-        os.chown(partial, status.st_uid, status.st_gid)
-    os.replace(partial, target)
+    with _files.temporary_file_for(target) as stream:
+        shutil.copy2(source, stream.name)
+        if os.getuid() == 0:
+            os.fchown(stream.fileno(), status.st_uid, status.st_gid)
+        _files.publish(stream.name, target)

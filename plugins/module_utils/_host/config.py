@@ -14,13 +14,14 @@ import re
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, listener, url
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, TELEMETRY, Product
 
 Options = t.Mapping[str, t.Any]
 
+NO_SWAP = "MemorySwapMax=0\n"
 MANAGED = "# Managed by Ansible, with holdfast.raft.holdfast_node: changes made here do not last."
 
 SYSTEMD = "/etc/systemd/system"
@@ -245,7 +246,7 @@ def protected(options: Options, kind: Product) -> str:
     lines = []
     for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
         lines += ["", f"seal {_string(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
-    for device in devices_in(json.loads(options["audit"] or "[]")) if kind.declares_audit else []:
+    for device in declared_devices(options) if kind.declares_audit else []:
         given = {"description": device.description or None, "options": device.options}
         lines += ["", f"audit {_string(device.type)} {_string(device.path)} {{", *_keys(given, "  "), "}"]
     if plain := hcl.normalized(options.get("hcl")):
@@ -266,6 +267,11 @@ def hidden(configuration: str) -> str:
     return re.sub(
         r'^(?:seal|audit) "[^{]*\{\n.*?^\}', lambda block: re.sub(r" = .*", f" = {HIDDEN}", block[0]), text, flags=re.DOTALL | re.MULTILINE
     )
+
+
+def without_new_defaults(text: str) -> str:
+    """Return a configuration or a unit without the defaults that version 0.2.0 of the collection did not write."""
+    return text.replace(f"{_keys({'telemetry': TELEMETRY})[0]}\n", "").replace(NO_SWAP, "")
 
 
 def without_joins(text: str) -> str:
@@ -334,6 +340,11 @@ def environment_digest(given: t.Mapping[str, str], salt: str) -> str:
     return hashlib.scrypt(json.dumps(given, sort_keys=True).encode(), salt=salt.encode(), n=2**14, r=8, p=1, dklen=16).hex()
 
 
+def declared_devices(options: Options) -> list[Device]:
+    """Return the audit devices that get a block in the configuration."""
+    return [device for device in devices_in(json.loads(options["audit"] or "[]")) if device.declare]
+
+
 def audit_directories(options: Options) -> list[str]:
     """Return the directories of the audit log files."""
     return sorted({device.directory for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory})
@@ -356,7 +367,7 @@ def unit(
         command=" ".join(command(paths, home)),
         writable=" ".join([paths.data, *audit_directories(options), *([plugins.directory] if plugins.downloads else [])]),
         what=paths.kind.name,
-        swap="" if paths.kind == HOLDFAST else "MemorySwapMax=0\n",  # Only holdfast locks its keys in memory.
+        swap="" if paths.kind == HOLDFAST else NO_SWAP,  # Only holdfast locks its keys in memory.
         netlink=" AF_NETLINK" if "mdns" in extras or paths.kind != HOLDFAST else "",  # needed to list interfaces
     )
 

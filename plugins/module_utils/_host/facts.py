@@ -15,9 +15,9 @@ import mmap
 import os
 import re
 import socket
-import ssl
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 
 LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is not node data
@@ -101,9 +101,7 @@ def served(listen: str) -> str:
     The certificate is not verified and no request is sent. This only checks whether the process has loaded the current file.
     """
     host, port = endpoint(listen)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
+    context = unverified_context()
     try:
         place = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}.get(host, host)
         with socket.create_connection((place, port), timeout=5) as plain, context.wrap_socket(plain) as stream:

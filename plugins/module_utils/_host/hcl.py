@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""A reader for the plain HCL that a user adds to a server's configuration. It does no I/O, and its errors quote nothing of the text."""
+"""A reader for the HCL or JSON of a server's configuration. It does no I/O, and its errors quote nothing of the text."""
 
 from __future__ import annotations
 
@@ -107,6 +107,24 @@ def normalized(text: str | None) -> str:
 def parse(text: str | None) -> tuple[Item, ...]:
     """Return the top-level items of a text. Raises RaftError with the number of the first invalid line."""
     return _Parser(normalized(text)).items("end", 0)
+
+
+def read(text: str) -> tuple[Item, ...]:
+    """Return the top-level items of a configuration in HCL or JSON. Raises RaftError with the number of the first invalid line."""
+    if not normalized(text).lstrip().startswith("{"):
+        return parse(text)
+    try:
+        return _items(json.loads(normalized(text)))
+    except json.JSONDecodeError as exc:
+        raise RaftError(f"line {exc.lineno} is not valid JSON") from None
+
+
+def _items(value: t.Any) -> tuple[Item, ...]:
+    """Return a JSON object, or a list of them, as the items of HCL."""
+    if isinstance(value, list):
+        return tuple(item for element in value for item in _items(element))
+    pairs = value.items() if isinstance(value, dict) else ()
+    return tuple(Item(name, (), (inner if isinstance(inner, str) else json.dumps(inner),), _items(inner)) for name, inner in pairs)
 
 
 def value_of(items: t.Iterable[Item], name: str) -> str:

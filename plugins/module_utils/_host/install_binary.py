@@ -14,6 +14,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import Installed, in_use, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, read
@@ -76,8 +77,7 @@ class Program:
         if read(archive, program).digest != self._release.digest:
             raise RaftError(f"{archive} has changed since the controller inspected this release file: run again")
         os.chmod(program, 0o755)
-        with open(program, "rb") as written:
-            os.fsync(written.fileno())
+        _files.sync(program)
         shutil.copyfile(self._supervisor, f"{home}/libexec/supervise.py")
         with open(f"{home}/{MARK}", "w", encoding="utf-8") as mark:
             mark.write(self._release.digest)

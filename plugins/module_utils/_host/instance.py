@@ -24,9 +24,9 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config, conflicts, facts, logrotate
+from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config, conflicts, facts, logrotate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
-from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, keep, restore_backup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, keep, kept_text, restore_backup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import Holdfast
 from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import Server
@@ -34,8 +34,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership impo
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
 from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import startup_error
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 Result = t.Dict[str, t.Any]
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
@@ -68,6 +69,7 @@ class Node:
         systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
         self._service: Service = Systemd(module, self.paths) if systemd else self._process
         self._systemd = systemd
+        self._digest_without_new_defaults = ""
         self._account = self.options["user"] if self.options["create_user"] else pwd.getpwuid(os.getuid()).pw_name
 
     def inspect(self) -> Result:
@@ -98,7 +100,12 @@ class Node:
         self._check_request(found)
         start, texts = self._wanted()
         found["seal"] = self._seal(texts[self.paths.configuration])
-        fault = self._access_error(start.home, self._server.needs)
+        current = facts.text_of(self.paths.configuration)
+        found["audit_blocks"] = {
+            "configured": list(audit.declared(current)),
+            "added": audit.added(current, texts[self.paths.configuration]),
+        }
+        fault = self._access_error(start.home, self._server.needs) or self._audit_error(found["audit_blocks"]["added"])
         if fault:
             raise Refused(f"{fault}. Nothing was changed")
         owed = found["running"] and os.path.exists(self.paths.owed)  # an earlier run was interrupted before the reload
@@ -127,7 +134,26 @@ class Node:
                 self.changes.do("start", lambda: self._service.start(start))
         if found["running"] and not restarted and "reload" not in self.changes.done and self._serves_old_certificate():
             self.changes.do("reload", self._service.reload)
-        return {**found, "restart": bool(outdated and not restarted), "version": os.path.basename(start.home)}
+        pending = bool(outdated and not restarted)
+        return {
+            **found,
+            "restart": pending,
+            "version": os.path.basename(start.home),
+            "change": self._change(start.home, texts[self.paths.configuration], pending),
+            "new_defaults": pending and hashes[0][0] == self._digest_without_new_defaults,
+        }
+
+    def _change(self, home: str, wanted: str, pending: bool) -> str:
+        """Return an ID for the change that the next restart applies or, unless one is `pending`, that the last restart has applied.
+
+        Return "" if there is none, or if it cannot be undone after another server has led, because it concerns the version or the seal.
+        """
+        files = (self.paths.configuration, self._service.files[0])
+        before, service = (facts.text_of(file) if pending else kept_text(self.paths.kept, file) for file in files)
+        if f"{home}/" not in service or blocks.describe(before) != blocks.describe(wanted):
+            return ""
+        old, new = (set(config.hidden(text).splitlines()) for text in (before, wanted))
+        return hashlib.sha256(repr([sorted(old - new), sorted(new - old)]).encode()).hexdigest()[:12]
 
     def _seal(self, configuration: str) -> blocks.HostSeal:
         """Return the seal blocks of this server's current configuration and of the new `configuration`, without their secrets."""
@@ -219,6 +245,13 @@ class Node:
             return ""
         return access_error(self.options, self.paths, home, interpreter, self._systemd)
 
+    def _audit_error(self, added: t.Collection[str]) -> str:
+        """Return the reason why OpenBao would start, but could not become the leader with its audit blocks, or ""."""
+        if self.kind != OPENBAO or self.options["_given"].get("looks"):
+            return ""
+        fault = audit.block_error(self.options, added, self._systemd and not self._service.altered)
+        return fault and f"holdfast_audit: {fault}"
+
     def _wanted(self) -> tuple[Start, dict[str, str]]:
         """Return the parameters with which the server should be started, and the desired content of its files by path.
 
@@ -239,7 +272,9 @@ class Node:
 
         protected = config.protected(options, self.kind)
         secret = config.environment_digest({**given, **({"": protected} if protected else {})}, options["node_id"])
-        digest = hashlib.sha256("\0".join((bare, home, unit(""), secret)).encode()).hexdigest()
+        started_with = "\0".join((bare, home, unit(""), secret))
+        digest = hashlib.sha256(started_with.encode()).hexdigest()
+        self._digest_without_new_defaults = hashlib.sha256(config.without_new_defaults(started_with).encode()).hexdigest()
         digest += f"-{hashlib.sha256(json.dumps(stanzas, sort_keys=True).encode()).hexdigest()[:8]}"
         listen = config.Addresses.of(options).listen
         start = Start(home, self._account if options["create_user"] else "", bool(given), digest, listen)
@@ -478,9 +513,8 @@ class Node:
 def _raise_if_not_removed(faults: list[str]) -> None:
     """Raise RaftError if any paths could not be removed."""
     if faults:
-        more = f" and {len(faults) - MAX_LISTED_PATHS} more" if len(faults) > MAX_LISTED_PATHS else ""
         raise RaftError(
-            f"the node was stopped, but these paths could not be removed: {', '.join(faults[:MAX_LISTED_PATHS])}{more}. Make them "
+            f"the node was stopped, but these paths could not be removed: {shortened(faults, MAX_LISTED_PATHS)}. Make them "
             "removable, and run again"
         )
 

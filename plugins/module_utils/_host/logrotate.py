@@ -48,7 +48,7 @@ def path_of(paths: config.InstancePaths) -> str:
 
 def files_to_rotate(options: config.Options, paths: config.InstancePaths) -> list[str]:
     """Return the server's audit logs, except those that logrotate knows already, because it rejects a second entry for a file."""
-    logs = {device.options["file_path"] for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory}
+    logs = {device.file for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory}
     taken = list(_other_patterns(path_of(paths)))
     return sorted(log for log in logs if not any(_matches(log, pattern) for pattern in taken))
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 import http.client
 import json
 import re
-import ssl
 import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, InstancePaths, Options, named
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
@@ -92,9 +92,7 @@ def is_member(configuration: str) -> bool:
     host, port = endpoint(setting(configuration, "address"))
     host = HERE.get(host, host)
     if setting(configuration, "tls_cert_file"):
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
+        context = unverified_context()
         client: http.client.HTTPConnection = http.client.HTTPSConnection(host, port, timeout=5, context=context)
     else:
         client = http.client.HTTPConnection(host, port, timeout=5)

@@ -21,8 +21,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import hash_of_process, text_of
 
 LINES = 5
-RECENT_LINES = 50
-RECENT_BYTES = 1 << 16
+RECENT_LINES = 1000
+RECENT_BYTES = 1 << 19
 QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
 
 

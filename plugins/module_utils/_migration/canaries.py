@@ -13,14 +13,14 @@ import contextlib
 import dataclasses
 import hashlib
 import hmac
-import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import ATTEMPTS, PAUSE_S, Json
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import CANARY_PREFIX
 
-PREFIX = "holdfast-canary-"
 LOGIN = "canary"  # The name of the role and of the user.
 TOKEN_TTL = "168h"
 
@@ -47,7 +47,7 @@ class Canaries:
         self._token, self._password, self._role_id, self._secret_id, self._value = (
             derive(leader.settings.token, run_id, purpose) for purpose in ("token", "password", "role ID", "secret ID", "value")
         )
-        self.name = PREFIX + hashlib.sha256(run_id.encode()).hexdigest()[:12]
+        self.name = CANARY_PREFIX + hashlib.sha256(run_id.encode()).hexdigest()[:12]
         self._approle, self._userpass = f"auth/{self.name}-approle", f"auth/{self.name}-userpass"
         self._role, self._user = f"{self._approle}/role/{LOGIN}", f"{self._userpass}/users/{LOGIN}"
         self._policy, self._secret, self._other = f"sys/policies/acl/{self.name}", f"{self.name}/data/open", f"{self.name}/data/closed"
@@ -168,16 +168,14 @@ class Canaries:
 
     def _find(self, path: str) -> Json:
         """Return the data at `path`, or {}. A new KV engine needs a moment before it answers."""
-        for _attempt in range(ATTEMPTS):
-            try:
-                return self._leader.get(path).data
-            except NotFound:
-                return {}
-            except ApiError as exc:
-                if not exc.says("upgrad"):
-                    raise
-            time.sleep(PAUSE_S)
-        raise RaftError(f"the KV engine {self.name}/ did not become ready: check the server's log, and try again")
+        try:
+            return _kv.retry(lambda: self._leader.get(path)).data
+        except NotFound:
+            return {}
+        except ApiError as exc:
+            if _kv.is_upgrading(exc):
+                raise RaftError(f"the KV engine {self.name}/ did not become ready: check the server's log, and try again") from None
+            raise
 
     def _has_secret_id(self, role: str) -> bool:
         try:

@@ -7,13 +7,19 @@
 from __future__ import annotations
 
 import re
+import secrets
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables, templates
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import POLICIES, is_versioned, mounts_of, policy_names
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Json, Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings, openbao_fields, tables, templates
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import POLICIES, Survey, mounts_of, policy_names
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Hasher, Item
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 DEFAULT_TTL_S = 768 * 3600
 MAX_LISTED = 10
@@ -40,7 +46,7 @@ def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
 
 def _listed(names: t.Sequence[str]) -> str:
     """Return the first few names, and the number of the others."""
-    return ", ".join(sorted(names)[:MAX_LISTED]) + (f" and {len(names) - MAX_LISTED} more" if len(names) > MAX_LISTED else "")
+    return shortened(sorted(names), MAX_LISTED)
 
 
 def token_refusal(reader: Reader) -> str:
@@ -55,11 +61,14 @@ def token_refusal(reader: Reader) -> str:
 
 
 class Check:
-    """The report on moving one cluster to the product `to`."""
+    """The report on moving one cluster to the product `to`. With `settings`, it also names those that OpenBao 2.6 does not declare."""
 
-    def __init__(self, reader: Reader, to: str, leave_behind: t.Iterable[str]) -> None:
-        self._reader, self._to = reader, to
-        self._accepted = {name.strip("/") for name in leave_behind}
+    def __init__(self, reader: Reader, to: str, leave_behind: t.Collection[str], settings: bool = True) -> None:
+        self._reader, self._to, self._compares_settings = reader, to, settings
+        self._accepted = {name.strip("/") for name in leave_behind if not findings.is_name(name)}
+        self._accepted_findings = sorted(filter(findings.is_name, leave_behind))
+        self._findings: list[findings.Finding] = []
+        self._unused: list[str] = []  # Vault's own mounts.
         self._refusals: list[str] = []
         self._notes: list[str] = []
         self._left_behind: list[dict[str, t.Any]] = []
@@ -76,19 +85,28 @@ class Check:
             self._policies(texts)
             self._templates(texts, templates.Values(reader, mounts))
             self._mounts(mounts)
+            self._settings()
+        if reader.product != self._to:
+            self._lockouts()
+        self._issuers()
+        entries = [finding.entry(self._accepted_findings) for finding in self._findings]
+        self._refusals += findings.refusal(entries)
         if reader.is_earlier_holdfast:
             self._ignored_templates(self._texts(policies))
         files = [device["options"].get("file_path") or device["options"].get("path") for device in self._file_devices()]
         return {
             "ok": not self._refusals,
-            "from": {"product": reader.product, "version": reader.node.version},
+            "from": {"product": reader.product, "version": reader.version},
             "to": self._to,
             "seal": seal.get("type"),
             "moves": self._moves(mounts, policies),
             "left_behind": self._left_behind,
-            "remove_after": [entry["name"] for entry in self._left_behind if entry["accepted"]],
+            "findings": entries,
+            "accepted": self._accepted_findings,
+            "remove_after": sorted([*self._unused, *(entry["name"] for entry in self._left_behind if entry["accepted"])]),
             "refusals": self._refusals,
             "audit_files": sorted({file for file in files if file and file not in ("stdout", "stderr", "discard")}),
+            "audit_devices": masked(reader.get("sys/audit")),
             "notes": self._notes,
         }
 
@@ -110,7 +128,7 @@ class Check:
             self._refusals.append(
                 f"The old cluster has the storage {seal.get('storage_type')}, which has no snapshots. Move its data to Raft storage first."
             )
-        if "+ent" in self._reader.node.version and self._to != "vault":
+        if "+ent" in self._reader.version and self._to != "vault":
             self._refusals.append("The old cluster runs Vault Enterprise. Only the data of the community edition can be moved.")
         if seal.get("migration"):
             self._refusals.append("The old cluster is in the middle of a seal migration. Finish that first.")
@@ -137,7 +155,7 @@ class Check:
     def _ignored_templates(self, texts: t.Mapping[str, str]) -> None:
         if names := [name for name, text in texts.items() if templates.used_in(text)]:
             self._refusals.append(
-                f"holdfast {self._reader.node.version} ignores rules with identity templates, and the new cluster would apply them. "
+                f"holdfast {self._reader.version} ignores rules with identity templates, and the new cluster would apply them. "
                 f"Remove them from these policies until after the move: {_listed(names)}."
             )
 
@@ -170,17 +188,18 @@ class Check:
     def _mounts(self, mounts: t.Mapping[str, Json]) -> None:
         for path, mount in sorted(mounts.items()):
             family, noun = ("auth", "auth method") if path.startswith("auth/") else ("secret", "secrets engine")
-            if mount["type"] not in tables.OPENBAO_TYPES[family]:
+            if mount["type"] in tables.OWN_MOUNTS:
+                self._unused.append(path)
+            elif mount["type"] not in tables.OPENBAO_TYPES[family]:
                 what = f"OpenBao has no {noun} of the type {mount['type']}."
                 self._left_behind.append({"name": path, "what": what, "accepted": path.strip("/") in self._accepted})
             elif mount["type"] == "database":
                 self._connections(path)
+            elif mount["type"] == "transit":
+                self._transit_keys(path)
         if names := [entry["name"] for entry in self._left_behind if not entry["accepted"]]:
-            self._refusals.append(
-                f"OpenBao cannot serve {', '.join(names)}. To move without them, name them in leave_behind (in the playbooks: "
-                "holdfast_leave_behind)."
-            )
-        if unused := sorted(self._accepted - {entry["name"].strip("/") for entry in self._left_behind}):
+            self._refusals.append(f"OpenBao cannot serve {', '.join(names)}{findings.ACCEPT}.")
+        if unused := sorted(self._accepted - {name.strip("/") for name in self._staying}):
             self._notes.append(f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind.")
 
     def _connections(self, mount: str) -> None:
@@ -191,11 +210,55 @@ class Check:
                     f"The connection {mount}config/{name} uses {plugin}, which OpenBao lacks. Delete the connection first."
                 )
 
+    def _transit_keys(self, mount: str) -> None:
+        paths = [f"{mount}keys/{name}" for name in self._reader.keys(f"{mount}keys/")]
+        for path, key in zip(paths, self._reader.each(self._reader.get, paths)):
+            if key["type"] not in tables.OPENBAO_TYPES["transit"]:
+                self._findings.append(findings.changed(Item("key", path, {}, route="transit/keys/{}"), "type", self._to))
+
+    def _settings(self) -> None:
+        if self._compares_settings:
+            survey = Survey(self._reader, Hasher(secrets.token_hex()), [self._reader.product, self._to], self._staying)
+            self._findings += findings.undeclared(survey.take_settings(), openbao_fields.FIELDS, self._to)
+            self._refusals += [f"{path} {reason}, so it cannot be checked." for path, reason in sorted(survey.unreadable.items())]
+
+    def _lockouts(self) -> None:
+        locked = self._optional("sys/locked-users").get("total")
+        if locked and self._to != "holdfast":
+            self._notes.append(f"Users who are locked out after failed logins may be able to log in again after the move: {locked}.")
+
+    def _issuers(self) -> None:
+        """Note the tokens whose issuer is the server's address, which the move changes."""
+        if "holdfast" in (self._reader.product, self._to):
+            return
+        used = [kind for kind in ("role", "client") if self._reader.keys(f"identity/oidc/{kind}/")]
+        if "role" in used and not self._reader.get("identity/oidc/config").get("issuer"):
+            self._notes.append(
+                "Identity tokens will have the new cluster's address as their iss, which relying parties may reject. To keep it, set "
+                "issuer in identity/oidc/config before the move."
+            )
+        if "client" in used:
+            self._notes.append(
+                "An OIDC provider without an issuer will have the new cluster's address as its iss. To keep it, set issuer in "
+                "identity/oidc/provider/NAME before the move."
+            )
+
+    def _optional(self, path: str) -> Json:
+        """Return the data at a path that only a note needs. Older versions lack it, and the token may not be allowed to read it."""
+        try:
+            return self._reader.get(path)
+        except Unreadable:
+            return {}
+
+    @property
+    def _staying(self) -> set[str]:
+        return {*self._unused, *(entry["name"] for entry in self._left_behind)}
+
     def _moves(self, mounts: t.Mapping[str, Json], policies: t.Sequence[str]) -> dict[str, int]:
-        reader, staying = self._reader, {entry["name"] for entry in self._left_behind}
+        reader, staying = self._reader, self._staying
         moving = {path: mount for path, mount in mounts.items() if path not in staying}
         engines = {path: mount for path, mount in moving.items() if not path.startswith("auth/")}
-        roots = [path + "metadata/" * is_versioned(mount) for path, mount in engines.items() if mount["type"] in ("kv", "generic")]
+        roots = [path + "metadata/" * (_kv.version(mount) == 2) for path, mount in engines.items() if mount["type"] in _kv.ENGINES]
         return {
             "mounts": len(engines),
             "auth_methods": len(moving) - len(engines),

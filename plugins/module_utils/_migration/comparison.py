@@ -11,7 +11,8 @@ import dataclasses
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings, tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import Finding
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import CAPABILITIES, POLICIES
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Inventory, Item, same
 
@@ -26,6 +27,7 @@ class Expected:
     - `dropped`: tokens, users and roles that must not arrive.
     - `kept_tokens`: the only tokens that may arrive, or None for all.
     - `replaced`: the API paths of the policies that get the target's own text.
+    - `accepted`: the names of the findings that the operator has accepted, and of the settings that the converter has stored.
     """
 
     to: str = ""
@@ -33,21 +35,25 @@ class Expected:
     dropped: frozenset[str] = frozenset()
     kept_tokens: frozenset[str] | None = None
     replaced: frozenset[str] = frozenset()
+    accepted: frozenset[str] = frozenset()
 
     @classmethod
     def of(cls, report: t.Mapping[str, t.Any] | None) -> Expected:
         """Read the report of the converter or of migration_check."""
         report = report or {}
         try:
-            kept = report.get("kept_tokens")
+            kept, stored = report.get("kept_tokens"), report.get("changed_settings") or ()
             if report.get("to") not in (None, *tables.PRODUCTS):
                 raise TypeError
             return cls(
                 report.get("to") or "",
-                frozenset(entry["name"] for entry in report.get("left_behind") or () if entry["accepted"]),
+                frozenset(entry["name"] for entry in report.get("left_behind") or () if entry["accepted"]).union(
+                    report.get("remove_after") or ()
+                ),
                 frozenset(entry["name"] for entry in report.get("log_in_again") or ()),
                 None if kept is None else frozenset(kept),
                 frozenset(POLICIES + name for name in report.get("replaced_policies") or ()),
+                frozenset([*(report.get("accepted") or ()), *(f"{one['name']}:{one['field']}" for one in stored)]),
             )
         except (KeyError, TypeError):
             raise RaftError("report has an unknown form: pass the JSON report of the converter, or the result of migration_check") from None
@@ -76,18 +82,18 @@ def difference(kind: str, name: str, problem: str) -> dict[str, str]:
 class Comparison:
     """The result of comparing two inventories at the time `now`.
 
-    - `counts`: the number of equal objects, by kind.
+    - `findings`: all differences, one for each field, including those that the operator has accepted.
+    - `differences`: those that are not accepted, one for each object.
+    - `counts`: the number of objects without such a difference, by kind.
     - `excused`: the number of objects that are not compared, by the reason.
-    - `one_sided`: the fields that were not compared because only one cluster returns them.
     """
 
     def __init__(self, old: Inventory, new: Inventory, expected: Expected, now: float) -> None:
         self._expected, self._now, self._products = expected, now + CLOCK_TOLERANCE_S, (old.product, new.product)
-        self._lacking = {field for product in self._products for field in tables.LACKS_FIELDS[product] if old.product != new.product}
+        self.findings: list[Finding] = []
         self.differences: list[dict[str, str]] = []
         self.counts: t.Counter[str] = collections.Counter()
         self.excused: t.Counter[str] = collections.Counter()
-        self.one_sided: set[str] = set()
         self._changed_policies: set[str] = set()
         before, after = ({(item.kind, item.name): item for item in inventory.items} for inventory in (old, new))
         for key in sorted({*before, *after}, key=lambda key: (key[0] != "policy", key)):  # Tokens depend on the policies.
@@ -97,19 +103,25 @@ class Comparison:
         if excuse := self._excuse(item, old, new):
             self.excused[excuse] += 1
             return
-        if old is None or new is None:
-            problem = "is missing" if old else "exists only in the new cluster"
-        elif self._expected.drops(item):
-            problem = "has arrived, although the report says that it is dropped"
+        target, problem = tables.NAMES[self._products[1]], ""
+        if item.kind == tables.CONFIGURATION and not (old and new):  # Only one product has this path.
+            old, new = (side or item._replace(fields={}, exact=False) for side in (old, new))
+        if new is None:
+            found, problem = [Finding(item.kind, item.name, findings.MISSING, f"{target} does not have this {item.kind}.")], "is missing"
+        elif old is None or self._expected.drops(item):
+            problem = "has arrived, although the report says that it is dropped" if old else "exists only in the new cluster"
+            found = [Finding(item.kind, item.name, findings.ADDED, f"This {item.kind} {problem}.")]
         else:
-            fields = self._different_fields(old, new)
-            problem = f"differs in {', '.join(fields)}" if fields else ""
-        if not problem:
-            self.counts[item.kind] += 1
-            return
-        self.differences.append(difference(item.kind, item.name, problem))
-        if item.kind == "policy":
+            found = self._different_fields(old, new)
+        self.findings += found
+        if found and item.kind == "policy":
             self._changed_policies.add(item.name[len(POLICIES) :])
+        if fields := [finding.field for finding in found if finding.name not in self._expected.accepted]:
+            self.differences.append(difference(item.kind, item.name, problem or f"differs in {', '.join(fields)}"))
+        elif found:
+            self.excused["accepted differences"] += 1
+        else:
+            self.counts[item.kind] += 1
 
     def _excuse(self, item: Item, old: Item | None, new: Item | None) -> str:
         """Return why an object is not compared, or ""."""
@@ -131,18 +143,19 @@ class Comparison:
     def _has_expired(self, item: Item, field: str) -> bool:
         return field in item.expires and item.expires[field] <= self._now
 
-    def _different_fields(self, old: Item, new: Item) -> list[str]:
+    def _different_fields(self, old: Item, new: Item) -> list[Finding]:
         # A changed policy is reported once, and not again for each of its tokens.
         explained = not self._changed_policies.isdisjoint(old.policies)
         found = []
-        for field in sorted({*old.fields, *new.fields} - self._lacking):
+        for field in sorted({*old.fields, *new.fields}):
             before, after = old.fields.get(field), new.fields.get(field)
             if same(before, after) or (not (before and after) and self._has_expired(old, field)):
                 continue
             if field.startswith(CAPABILITIES) and (explained or POLICIES + field[len(CAPABILITIES) :] in self._expected.replaced):
                 continue
-            if old.exact or (before and after):
-                found.append(field)
-            else:
-                self.one_sided.add(f"{old.kind}: {field}")
+            if before and not after:
+                if field not in old.defaults:
+                    found.append(findings.dropped(old, field, self._products[1]))
+            elif before or old.exact:
+                found.append(findings.changed(old, field, self._products[1]))
         return found

@@ -10,32 +10,29 @@ import functools
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _policy
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv, _policy
+from ansible_collections.holdfast.raft.plugins.module_utils._api.capabilities import PATHS_PER_REQUEST
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import PATH as SNAPSHOT_RECORD
+from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import PREFIX
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Json, Reader, Unreadable
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Hasher, Inventory, Item, seconds
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import schema, tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Hasher, Inventory, Item
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source, Unreadable
 
 POLICIES = "sys/policies/acl/"
 CAPABILITIES = "capabilities from "  # Followed by a policy's name, this is a field of a token.
+NOT_CONFIGURED = ("haven't been configured", "no default issuer")  # The SSH engine says so with the status 400.
 GONE = ("invalid accessor", "bad token", "token not found", "failed to find accessor entry")  # It has expired since it was listed.
 
 
-def mounts_of(reader: Reader) -> dict[str, Json]:
+def mounts_of(reader: Source) -> dict[str, Json]:
     """Return the secrets engines and auth methods by their API paths."""
     return {**reader.get("sys/mounts"), **{f"auth/{path}": mount for path, mount in reader.get("sys/auth").items()}}
 
 
-def policy_names(reader: Reader) -> list[str]:
+def policy_names(reader: Source) -> list[str]:
     """Return the names of all policies that can be written."""
     return [name for name in reader.walk(POLICIES, reader.keys) if name not in tables.INTERNAL_POLICIES]
-
-
-def is_versioned(mount: Json) -> bool:
-    """Return whether a mount is a KV version 2 engine."""
-    return str((mount.get("options") or {}).get("version")) == "2"
 
 
 def sample_paths(policy: str) -> list[str]:
@@ -81,12 +78,14 @@ class Survey:
     After `take`, `unreadable` maps each path that could not be read to the reason.
     """
 
-    def __init__(self, reader: Reader, hasher: Hasher, products: t.Iterable[str], left_behind: t.Collection[str]) -> None:
+    def __init__(self, reader: Source, hasher: Hasher, products: t.Iterable[str], left_behind: t.Collection[str]) -> None:
         self._reader, self._hasher, self._left_behind = reader, hasher, left_behind
         self._lacking = {kind for product in products for kind in tables.LACKS_KINDS[product]}
         self._found = Inventory(reader.product, hasher.check)
         self._paths: dict[str, list[str]] = {}  # The sample paths of each policy.
         self._merged: dict[str, str] = {}  # The ID of the entity into which another has been merged.
+        self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
+        self._defaults: dict[str, Json] = {}  # By route.
         self.unreadable: dict[str, str] = {}
 
     def take(self) -> Inventory:
@@ -97,20 +96,27 @@ class Survey:
             self._mount(path, mount)
         self._each(self._token, self._keys("auth/token/accessors/"))
         self._each(self._audit_devices, ["sys/audit"])
-        if "namespace" not in self._lacking and (self._reader.product == "openbao" or "+ent" in self._reader.node.version):
+        if "namespace" not in self._lacking and (self._reader.product == "openbao" or "+ent" in self._reader.version):
             for name in self._keys("sys/namespaces/"):
                 self._found.items.append(Item("namespace", name, {}, owner="namespaces"))
                 self._found.settings_only.append(name)
         return self._found
 
-    def _each(self, read: t.Callable[[str], None], names: t.Sequence[str]) -> None:
-        def attempt(name: str) -> None:
-            try:
-                read(name)
-            except Unreadable as exc:
-                self.unreadable[exc.path] = exc.reason
+    def take_settings(self) -> Inventory:
+        """Read only the mounts that declare their settings. The time for this does not grow with the secrets, tokens and entities."""
+        for path, mount in sorted(mounts_of(self._reader).items()):
+            if mount["type"] not in (*_kv.TYPES, "identity"):
+                self._mount(path, mount)
+        return self._found
 
-        self._reader.each(attempt, names)
+    def _each(self, read: t.Callable[[str], None], names: t.Sequence[str]) -> None:
+        self._reader.each(functools.partial(self._attempt, read), names)
+
+    def _attempt(self, read: t.Callable[[str], None], name: str) -> None:
+        try:
+            read(name)
+        except Unreadable as exc:
+            self.unreadable[exc.path] = exc.reason
 
     def _keys(self, folder: str) -> list[str]:
         try:
@@ -123,14 +129,23 @@ class Survey:
     def _add(self, kind: str, name: str, values: Json, verbatim: Json | None = None, **more: t.Any) -> None:
         """Add an object with the settings `values`, and with the fields `verbatim` in which every detail counts."""
         stable = {field: value for field, value in values.items() if field not in tables.VOLATILE.get(kind, ())}
+        route = more.get("route", "")
+        implied = {
+            **tables.IMPLIED.get(route, {}),
+            **{field: stable.get(other) for field, other in tables.FALLS_BACK.get(route, {}).items()},
+        }
+        stable.update({field: None for field, value in implied.items() if field in stable and stable[field] == value})
         fields = self._hasher.settings(name, stable, keep_empty=not more.get("exact", True))
         fields.update({field: self._hasher.exact(name, value) for field, value in (verbatim or {}).items()})
+        if route:
+            declared = self._defaults.get(route, {})
+            more["defaults"] = [field for field, value in stable.items() if schema.is_default(value, declared.get(field))]
         self._found.items.append(Item(kind, name, fields, **more))
 
     def _policy(self, name: str) -> None:
         policy = self._reader.get(POLICIES + name)
         self._paths[name] = sample_paths(policy["policy"])
-        ends = seconds(policy.get("expiration"))
+        ends = unix_time(policy.get("expiration"))
         self._add("policy", POLICIES + name, {}, {"text": policy["policy"]}, expires={WHOLE: int(ends)} if ends else {})
 
     def _mount(self, path: str, mount: Json) -> None:
@@ -139,31 +154,57 @@ class Survey:
         self._add("mount", path, {field: value for field, value in settings.items() if field not in ignored})
         if path in self._left_behind:
             return
-        listings = (tables.AUTH_METHODS if is_auth else tables.ENGINES).get(kind)
-        if not is_auth and kind in tables.KV_TYPES:
-            self._secrets(path, is_versioned(mount))
+        listings, family = (tables.AUTH_METHODS if is_auth else tables.ENGINES).get(kind), schema.type_of(path, mount)
+        if not is_auth and kind in _kv.TYPES:
+            self._secrets(path, _kv.version(mount) == 2)
         elif listings is None:
             self._found.settings_only.append(path)
-        elif is_auth and kind == "approle":
-            self._approles(path)
-        for listing in listings or ():
-            if listing.kind not in self._lacking:
-                self._each(functools.partial(self._listed, path, listing), self._keys(path + listing.folder) if listing.folder else [""])
+        else:
+            self._attempt(lambda _path: self._objects(path, family, listings), path)
 
-    def _listed(self, mount: str, listing: tables.Listing, key: str) -> None:
+    def _objects(self, mount: str, family: str, known: t.Sequence[tables.Listing]) -> None:
+        """Read the objects in `known`, and all others that the mount declares."""
+        if family not in self._schemas:
+            self._schemas[family] = schema.Schema.of(self._reader, mount)
+            self._defaults.update({f"{family}/{path}": fields for path, fields in self._schemas[family].fields.items()})
+        declared = [] if family in ("system", "identity") else self._schemas[family].listings()
+        listings = {listing.entry or listing.folder: listing for listing in (*declared, *known)}
+        if family == "auth/approle":
+            listings.pop("role/{}", None)
+            self._approles(mount)
+        for listing in listings.values():
+            if listing.kind not in self._lacking:
+                keys = self._reader.walk(mount + listing.folder, self._keys) if listing.folder else [""]
+                self._each(functools.partial(self._listed, mount, family, listing), keys)
+
+    def _route(self, route: str) -> str:
+        """Record the fields of a route that is used, and return the route."""
+        self._found.declared.setdefault(route, sorted(self._defaults.get(route, ())))
+        return route
+
+    def _configuration(self, path: str) -> Json:
+        """Return a single object, or {} if it was never written or the product has no such path."""
+        try:
+            return self._reader.get(path)
+        except Unreadable as exc:
+            if exc.status == 404 or exc.says(*NOT_CONFIGURED):
+                return {}
+            raise
+
+    def _listed(self, mount: str, family: str, listing: tables.Listing, key: str) -> None:
         name = mount + (listing.entry.format(key) or listing.folder + key)
-        values = {} if not listing.entry else self._reader.get(name) if listing.folder else self._reader.find(name)
+        values = {} if not listing.entry else self._reader.get(name) if listing.folder else self._configuration(name)
         aliases = values.get("aliases") if listing.kind == "entity" else None
-        if aliases and all(alias.get("mount_path", "").startswith(f"auth/{PREFIX}") for alias in aliases):
+        if aliases and all(alias.get("mount_path", "").startswith(f"auth/{tables.CANARY_PREFIX}") for alias in aliases):
             return
         if mount == "identity/" and listing.kind in ("entity", "group"):
             self._merged.update(dict.fromkeys(values.get("merged_entity_ids") or (), key))
             values = _comparable(values)
-        self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area)
+        self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area, route=self._route(f"{family}/{listing.entry}"))
 
     def _secrets(self, mount: str, versioned: bool) -> None:
         if versioned:
-            self._each(lambda name: self._add("configuration", name, self._reader.get(name)), [f"{mount}config"])
+            self._each(lambda name: self._add(tables.CONFIGURATION, name, self._reader.get(name)), [f"{mount}config"])
             self._each(functools.partial(self._versions, mount), self._reader.walk(f"{mount}metadata/", self._keys))
         else:  # The snapshot job rewrites its record at any time.
             names = [mount + path for path in self._reader.walk(mount, self._keys) if mount + path != SNAPSHOT_RECORD]
@@ -175,20 +216,22 @@ class Survey:
             verbatim["custom_metadata"] = custom
         for number, version in (values.pop("versions", None) or {}).items():
             values.update({f"{field} of version {number}": version.get(field) for field in ("created_time", "deletion_time", "destroyed")})
-            field, ends = f"value of version {number}", seconds(version.get("deletion_time"))
+            field, ends = f"value of version {number}", _kv.deletion_time(version)
             if ends:
                 expires[field] = int(ends)
             if not version.get("destroyed"):
                 try:
                     verbatim[field] = self._reader.get(f"{mount}data/{path}", f"?version={number}")["data"]
                 except Unreadable as exc:
-                    if not (exc.status == 404 and ends and ends <= self._reader.now() + 2):
+                    if not (exc.status == 404 and _kv.is_due(ends, self._reader.now())):
                         raise
         self._add("secret", mount + path, values, verbatim, expires=expires)
 
     def _approles(self, mount: str) -> None:
         def role(name: str) -> None:
-            self._add("role", name, {**self._reader.get(name), **self._reader.get(f"{name}/role-id")})
+            self._add(
+                "role", name, {**self._reader.get(name), **self._reader.get(f"{name}/role-id")}, route=self._route("auth/approle/role/{}")
+            )
             secret_ids.extend(f"{name}/secret-id/{accessor}" for accessor in self._keys(f"{name}/secret-id/"))
 
         secret_ids: list[str] = []
@@ -198,12 +241,12 @@ class Survey:
     def _secret_id(self, name: str) -> None:
         role, _separator, accessor = name.rpartition("/secret-id/")
         if values := self._look_up(f"{role}/secret-id-accessor/lookup", {"secret_id_accessor": accessor}):
-            ends = seconds(values.get("expiration_time"))
+            ends = unix_time(values.get("expiration_time"))
             self._add("secret ID", name, values, expires={WHOLE: int(ends)} if ends else {})
 
     def _token(self, accessor: str) -> None:
         values = self._look_up("auth/token/lookup-accessor", {"accessor": accessor})
-        if not values or values.get("path", "").startswith(f"auth/{PREFIX}"):  # The proof's own logins.
+        if not values or values.get("path", "").startswith(f"auth/{tables.CANARY_PREFIX}"):  # The proof's own logins.
             return
         entity, inherited = values.get("entity_id", ""), _usable(values.get("identity_policies"))
         values = {**values, "entity_id": self._merged.get(entity, entity), "identity_policies": inherited}
@@ -211,7 +254,7 @@ class Survey:
         named = {policy: self._paths[policy] for policy in policies if self._paths.get(policy)}
         paths = sorted({path for paths in named.values() for path in paths})
         try:
-            allowed = self._look_up("sys/capabilities-accessor", {"accessor": accessor, "paths": paths}) if paths else {}
+            allowed = self._capabilities(accessor, paths)
         except Unreadable as exc:
             if not (entity and exc.status == 400 and exc.says("invalid token")):
                 raise
@@ -220,8 +263,18 @@ class Survey:
             return
         common = {path: sorted(set(allowed.get(path) or ()) - set(tables.UNCOMMON_CAPABILITIES)) or ["deny"] for path in paths}
         verbatim = {CAPABILITIES + policy: [common[path] for path in paths] for policy, paths in named.items()}
-        ends = seconds(values.get("expire_time"))
+        ends = unix_time(values.get("expire_time"))
         self._add("token", accessor, values, verbatim, expires={WHOLE: int(ends)} if ends else {}, owner=values["path"], policies=policies)
+
+    def _capabilities(self, accessor: str, paths: t.Sequence[str]) -> Json | None:
+        """Return a token's capabilities by path, or None if the token no longer exists."""
+        found: dict[str, t.Any] = {}
+        for first in range(0, len(paths), PATHS_PER_REQUEST):
+            batch = self._look_up("sys/capabilities-accessor", {"accessor": accessor, "paths": paths[first : first + PATHS_PER_REQUEST]})
+            if batch is None:
+                return None
+            found.update(batch)
+        return found
 
     def _look_up(self, path: str, body: Json) -> Json | None:
         """Return the answer about an accessor, or None if its token or secret ID no longer exists."""

@@ -6,21 +6,17 @@
 
 from __future__ import annotations
 
-import calendar
-import contextlib
 import dataclasses
 import hmac
 import json
-import os
-import re
-import tempfile
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _files
+from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 FORMAT = 1
 WHOLE = ""  # In `Item.expires`, the object itself rather than one field.
-_TIME = re.compile(r"(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(\.\d+)?(?:Z|([+-])(\d\d):(\d\d))")
 
 
 class Item(t.NamedTuple):
@@ -31,6 +27,8 @@ class Item(t.NamedTuple):
     - `owner`: the name under which a report may leave it behind, if its own name does not begin with that.
     - `exact`: as in `tables.Listing`.
     - `policies`: the names of a token's policies.
+    - `route`: the mount's type and the path below it, such as `auth/jwt/role/{}`, if that path declares its fields.
+    - `defaults`: the fields that have their default value.
     """
 
     kind: str
@@ -40,28 +38,25 @@ class Item(t.NamedTuple):
     owner: str = ""
     exact: bool = True
     policies: t.Sequence[str] = ()
+    route: str = ""
+    defaults: t.Sequence[str] = ()
 
 
 @dataclasses.dataclass
 class Inventory:
-    """All objects of a cluster. `settings_only` names the mounts whose contents were not read."""
+    """All objects of a cluster. `settings_only` names the mounts whose contents were not read. `declared` has the fields of each route."""
 
     product: str
     key_check: str
     canaries: bool = False
     items: list[Item] = dataclasses.field(default_factory=list)
     settings_only: list[str] = dataclasses.field(default_factory=list)
+    declared: dict[str, list[str]] = dataclasses.field(default_factory=dict)
 
-
-def seconds(value: object) -> float | None:
-    """Return the Unix time of an RFC 3339 text, or None for anything else. Go's zero time is 0."""
-    match = _TIME.fullmatch(value) if isinstance(value, str) else None
-    if not match:
-        return None
-    if int(match[1]) < 1970 or not 1 <= int(match[2]) <= 12:
-        return 0.0
-    offset = int(f"{match[8]}1") * (int(match[9]) * 3600 + int(match[10]) * 60) if match[8] else 0
-    return calendar.timegm(tuple(map(int, match.groups()[:6]))) + float(match[7] or 0) - offset
+    @classmethod
+    def of(cls, stored: t.Mapping[str, t.Any]) -> Inventory:
+        """Return the inventory whose attributes were written as JSON."""
+        return cls(**{**stored, "items": [Item(*item) for item in stored["items"]]})
 
 
 class Hasher:
@@ -83,10 +78,10 @@ class Hasher:
         """
         found = {}
         for field, value in values.items():
-            if moment := seconds(value):
+            if moment := unix_time(value):
                 found[field] = f"{self.exact(name, int(moment))} {self.exact(name, int(moment + 0.5))}"
-            elif (plain := _plain(value)) is not None or keep_empty:
-                found[field] = self.exact(name, plain)
+            elif (simple := plain(value)) is not None or keep_empty:
+                found[field] = self.exact(name, simple)
         return found
 
 
@@ -95,29 +90,21 @@ def same(old: str | None, new: str | None) -> bool:
     return old == new or bool(old and new and any(first == second for first, second in zip(old.split(), new.split())))
 
 
-def _plain(value: t.Any) -> t.Any:
+def plain(value: t.Any) -> t.Any:
     """Return a setting in one spelling, with None for every kind of empty value."""
     if isinstance(value, dict):
-        return {key: plain for key, inner in value.items() if (plain := _plain(inner)) is not None} or None
+        return {key: simple for key, inner in value.items() if (simple := plain(inner)) is not None} or None
     if isinstance(value, list):
-        return sorted(map(_plain, value), key=lambda inner: json.dumps(inner, sort_keys=True, default=str)) or None
-    moment = seconds(value)
+        return sorted(map(plain, value), key=lambda inner: json.dumps(inner, sort_keys=True, default=str)) or None
+    moment = unix_time(value)
     return (value if moment is None else int(moment)) or None
 
 
 def save(inventory: Inventory, path: str) -> None:
     """Replace the file at `path` in one step. Only its owner may read it."""
-    partial = ""
     try:
-        handle, partial = tempfile.mkstemp(prefix=".inventory-", dir=os.path.dirname(os.path.abspath(path)))
-        with os.fdopen(handle, "w", encoding="ascii") as file:
-            file.write(json.dumps({"format": FORMAT, **vars(inventory)}, separators=(",", ":")))
-            file.flush()
-            os.fsync(file.fileno())
-        os.replace(partial, path)
+        _files.write(path, json.dumps({"format": FORMAT, **vars(inventory)}, separators=(",", ":")).encode())
     except OSError as exc:
-        with contextlib.suppress(OSError):
-            os.unlink(partial)
         raise RaftError(f"the inventory cannot be written to {path}: {exc.strerror}. Give a path in a writable directory") from exc
 
 
@@ -129,7 +116,7 @@ def load(path: str) -> Inventory:
             stored = json.load(file)
         if stored.pop("format") != FORMAT or not stored["items"]:
             raise ValueError
-        return Inventory(**{**stored, "items": [Item(*item) for item in stored["items"]]})
+        return Inventory.of(stored)
     except OSError as exc:
         raise RaftError(f"the inventory {path} cannot be read: {exc.strerror}. {advice}") from exc
     except (ValueError, KeyError, TypeError, AttributeError):

@@ -4,7 +4,7 @@
 
 """What the proof reads from each type of mount, and what each product lacks. This module does no I/O.
 
-Only paths that issue no credentials and change nothing belong here.
+Only paths that issue no credentials and change nothing belong here. The settings that a mount declares are read too; see schema.py.
 """
 
 from __future__ import annotations
@@ -12,7 +12,13 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-PRODUCTS = ("holdfast", "openbao", "vault")
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+
+NAMES = {"holdfast": "holdfast", "openbao": "OpenBao", "vault": "Vault"}
+PRODUCTS = tuple(NAMES)
+CANARY_PREFIX = "holdfast-canary-"
+CONFIGURATION = "configuration"  # A kind of object. One that does not exist equals one with the default values.
+SAME_TYPE = {"oidc": "jwt", "openldap": "ldap"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -21,7 +27,7 @@ class Listing:
 
     - `folder`: the path that lists them, or "" if `entry` is a single object that may be absent.
     - `entry`: the path that reads one, with {} for its name, or "" to compare only the names.
-    - `exact`: whether a field that only one cluster returns is a difference. Otherwise the result names it as not compared.
+    - `exact`: whether a value that only the new cluster returns is a difference.
     - `area`: the name under which a report leaves these objects behind, if that is not their mount's path.
     """
 
@@ -36,16 +42,24 @@ def _in(folder: str, kind: str = "role", exact: bool = False, area: str = "") ->
     return Listing(kind, f"{folder}/", f"{folder}/{{}}", exact, area)
 
 
-_CONFIG = Listing("configuration", "", "config")
-KV_TYPES = ("kv", "generic", "cubbyhole")
+_CONFIG = Listing(CONFIGURATION, "", "config")
 # KV secrets, AppRoles and tokens have readers of their own in inventory.py.
 ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
-    "system": (_in("policies/password", "password policy", area="password-policies"), _in("quotas/rate-limit", "quota", area="quotas")),
+    "system": (
+        _in("policies/password", "password policy", area="password-policies"),
+        _in("quotas/rate-limit", "quota", area="quotas"),
+        Listing("system setting", "", "quotas/config", area="quotas"),
+        Listing("system setting", "", "config/cors"),
+        Listing("system setting", "", "config/auditing/request-headers"),
+    ),
     "identity": (
         _in("entity/id", "entity"),
         _in("group/id", "group"),
         _in("oidc/role", "identity role", area="identity-tokens"),
+        *(_in(f"oidc/{name}", "OIDC setting", area="identity-tokens") for name in ("assignment", "client", "key", "provider", "scope")),
+        Listing("OIDC setting", "", "oidc/config", area="identity-tokens"),
         _in("mfa/login-enforcement", "MFA enforcement", area="mfa"),
+        _in("mfa/method", "MFA method", area="mfa"),
     ),
     "pki": (
         Listing("issuer", "issuers/", "issuer/{}"),
@@ -56,8 +70,10 @@ ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
     "transit": (_in("keys", "key"),),
     "totp": (_in("keys", "key"),),
     "ssh": (_in("roles"),),
-    "database": (_in("config", "configuration"), _in("roles"), _in("static-roles")),
+    "database": (_in("config", "connection"), _in("roles"), _in("static-roles")),
     "kubernetes": (_in("roles"),),
+    "ldap": (),
+    "openldap": (),
     "rabbitmq": (_in("roles"),),
 }
 AUTH_METHODS: t.Mapping[str, t.Sequence[Listing]] = {
@@ -81,36 +97,69 @@ VOLATILE: t.Mapping[str, t.Collection[str]] = {
     "group": ("modify_index", "parent_group_ids"),  # The latter may name deleted groups. Each parent lists its members.
     "alias": ("mount_path", "mount_type", "local", "merged_from_canonical_ids"),  # Its mount may stay behind.
     "role": ("last_vault_rotation", "next_vault_rotation"),
+    CONFIGURATION: ("status",),
+    "secret": ("last_updated_by", "current_metadata_version"),
+    "OIDC setting": ("issuer",),  # Its default is the server's address. The check has a note for that.
 }
+# Values that one product returns for a field that was never written, although it does not declare them as the default. By route.
+IMPLIED: t.Mapping[str, t.Mapping[str, object]] = {
+    "auth/jwt/role/{}": {"callback_mode": "client"},
+    "ldap/config": {"credential_type": "password"},
+    "pki/roles/{}": {"signature_bits": 256},
+}
+# Fields that one product returns with the value of another field, unless they were written. By route.
+FALLS_BACK: t.Mapping[str, t.Mapping[str, str]] = {"pki/config/auto-tidy": {"revoked_safety_buffer": "safety_buffer"}}
 # Settings that each product gives its own mounts whenever it starts, by the mount's type.
 SET_AT_START: t.Mapping[str, t.Collection[str]] = {"identity": ("allowed_response_headers",)}
 # Policies that cannot be written or given to a token. Not every product lists them.
 INTERNAL_POLICIES = ("root", "response-wrapping", "control-group")
 # Kinds of objects that a product does not have, although it has their mount.
 LACKS_KINDS: t.Mapping[str, t.Collection[str]] = {
-    "holdfast": ("identity role", "MFA enforcement", "password policy", "quota", "namespace"),
+    "holdfast": (
+        "identity role",
+        "MFA enforcement",
+        "MFA method",
+        "OIDC setting",
+        "password policy",
+        "quota",
+        "system setting",
+        "namespace",
+    ),
     "openbao": (),
     "vault": (),
 }
 # The first version of holdfast with identity and token roles, and the lists that earlier versions do not serve.
 HOLDFAST_WITH_IDENTITY = "0.3.0"
 NOT_IN_EARLIER_HOLDFAST = ("auth/token/roles/", "identity/entity/id/", "identity/group/id/")
-# Fields that a product does not have. A field that restricts a login must never be listed, so that its loss is a difference.
-_ONLY_VAULT = ("alias_metadata", "last_updated_by")
-LACKS_FIELDS: t.Mapping[str, t.Collection[str]] = {
-    "holdfast": _ONLY_VAULT,
-    "openbao": _ONLY_VAULT,
-    "vault": ("current_metadata_version",),
-}
 # Capabilities that not every product knows. The texts of the policies are compared, so they cannot change unnoticed.
 UNCOMMON_CAPABILITIES = ("scan", "subscribe", "recover")
+# The types of the mounts that Vault makes itself. They have no paths in the community edition, so they hold nothing.
+OWN_MOUNTS = ("agent_registry",)
 # Objects that a product creates by itself when it starts.
 BUILT_IN: t.Mapping[str, t.Collection[str]] = {"vault": ("agent-registry/", "sys/policies/acl/default-ceiling")}
 
+# The known effects of a field that is dropped or read differently. A field that is not listed stops a move just the same.
+_ENDLESS_ROTATION = "It would change the password many times a second. Give the role a rotation_period instead."
+EFFECTS = {
+    ("database/static-roles/{}", "rotation_schedule"): _ENDLESS_ROTATION,
+    ("database/config/{}", "verify_connection"): "It will verify the connection whenever it opens one.",
+    ("auth/jwt/config", "jwks_pairs"): "Nobody could log in. Use jwks_url or jwt_validation_pubkeys instead.",
+    ("transit/keys/{}", "type"): "The key would be unusable. Export it, or move its clients to a key of another type.",
+}
+# Requests that make the copy in the sandbox use an object, by its route. They may change the copy.
+PROBES = {"database/config/{}": "reset/{}"}
+# Errors that only say that the sandbox has no network.
+NO_CONNECTION = ("dial ", "error verifying connection", "connection refused", "network is unreachable", "no such host")
+
 # The types that are built into OpenBao 2.6.
 OPENBAO_TYPES: t.Mapping[str, t.Collection[str]] = {
-    "secret": ("system", "identity", *KV_TYPES, "database", "kubernetes", "ldap", "openldap", "pki", "rabbitmq", "ssh", "totp", "transit"),
+    "secret": ("system", "identity", *_kv.TYPES, "database", "kubernetes", "ldap", "openldap", "pki", "rabbitmq", "ssh", "totp", "transit"),
     "auth": ("token", "approle", "cert", "jwt", "kerberos", "kubernetes", "ldap", "oidc", "radius", "userpass"),
+    # OpenBao stores the other types of transit keys under different numbers than Vault.
+    "transit": (
+        *("aes128-gcm96", "aes256-gcm96", "chacha20-poly1305", "ed25519"),
+        *("ecdsa-p256", "ecdsa-p384", "ecdsa-p521", "rsa-2048", "rsa-3072", "rsa-4096"),
+    ),
     "database": tuple(
         f"{name}-database-plugin"
         for name in ("cassandra", "influxdb", "mysql", "mysql-aurora", "mysql-legacy", "mysql-rds", "postgresql", "redis", "valkey")

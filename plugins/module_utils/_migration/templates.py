@@ -13,7 +13,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _policy
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Json, Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source
 
 _TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}")
 _FIELD = re.compile(r"identity\.(entity\.aliases\.[^.]+|entity|groups\.(?:ids|names)\.[^.]+)\.(name|metadata|custom_metadata)(?:\.(.+))?")
@@ -41,7 +41,7 @@ def used_in(policy: str) -> dict[str, bool]:
 class Values:
     """The sources of template values in a cluster. Entities and groups are read only if a template needs them."""
 
-    def __init__(self, reader: Reader, mounts: t.Mapping[str, Json]) -> None:
+    def __init__(self, reader: Source, mounts: t.Mapping[str, Json]) -> None:
         self._reader, self._mounts = reader, mounts
 
     def _all(self, folder: str) -> dict[str, Json]:

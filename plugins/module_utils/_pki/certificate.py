@@ -15,10 +15,10 @@ import datetime
 import ipaddress
 import os
 import re
-import tempfile
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._files import write_credential
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509 as pki_x509
 from ansible_collections.holdfast.raft.plugins.module_utils._pki.x509 import issued_by, not_after, not_before
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import VAULT_HEADER
@@ -258,7 +258,7 @@ def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.dateti
     key = None if new_key else load_key(place.key)
     if key is None:
         key = ec.generate_private_key(ec.SECP256R1())
-        write(os.path.realpath(place.key), _pem_of(key), 0o600)
+        write_credential(os.path.realpath(place.key), _pem_of(key), 0o600)
     elif _exposed(place.key):
         _hide(place.key)
     if wanted.usage == "ca":
@@ -270,7 +270,7 @@ def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.dateti
         ca_key, ca_name = signer, ca.subject
     # During a CA rotation, the CA's file also contains the other trusted CA.
     others = certificates_in(_content(place.cert) or b"")[1:] if wanted.usage == "ca" else []
-    write(place.cert, pem_of([_certificate(wanted, key, ca_key, ca_name, now), *others]), 0o644)
+    write_credential(place.cert, pem_of([_certificate(wanted, key, ca_key, ca_name, now), *others]), 0o644)
 
 
 def keep(
@@ -429,17 +429,3 @@ def _content(path: str) -> bytes | None:
         return None
     except OSError as exc:
         raise KeyStoreError(f"{path} cannot be read: {exc.strerror}") from exc
-
-
-def write(path: str, content: bytes, mode: int) -> None:
-    """Write a file atomically, through a temporary file in the same directory that has mode 0600 until it is complete."""
-    try:
-        fd, partial = tempfile.mkstemp(prefix=".pki-", dir=os.path.dirname(os.path.abspath(path)))
-        with os.fdopen(fd, "wb") as stream:
-            stream.write(content)
-            stream.flush()
-            os.fchmod(stream.fileno(), mode)
-            os.fsync(stream.fileno())
-        os.replace(partial, path)
-    except OSError as exc:
-        raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc

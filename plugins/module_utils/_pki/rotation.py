@@ -14,6 +14,7 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._files import write_credential
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
 
 BEGIN, SWITCH, FINISH = "begin", "switch", "finish"
@@ -45,7 +46,7 @@ class Rotation:
             raise RaftError("the old CA is still in use: switch to the next CA first, with holdfast_rotate=ca_switch")
         if len(trusted) == 1:
             return []
-        self._do(lambda: certificate.write(self._ca, certificate.pem_of(trusted[:1]), 0o644))
+        self._do(lambda: write_credential(self._ca, certificate.pem_of(trusted[:1]), 0o644))
         return ["the previous CA is no longer trusted"]
 
     def _begin(self, now: datetime.datetime) -> list[str]:
@@ -62,7 +63,7 @@ class Rotation:
         following = self._read(self._next)[0]
         if following not in self._trusted():
             found.append("the next CA is trusted")
-            self._do(lambda: certificate.write(self._ca, certificate.pem_of([*self._trusted(), following]), 0o644))
+            self._do(lambda: write_credential(self._ca, certificate.pem_of([*self._trusted(), following]), 0o644))
         return found
 
     def _switch(self, trusted: list[t.Any]) -> list[str]:
@@ -86,9 +87,9 @@ class Rotation:
 
         Its own files are deleted last, so that an interrupted switch can be repeated.
         """
-        certificate.write(self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644)
+        write_credential(self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644)
         with open(self._next_key, "rb") as stream:
-            certificate.write(self._key, stream.read(), 0o600)
+            write_credential(self._key, stream.read(), 0o600)
         os.unlink(self._next)
         os.unlink(self._next_key)
 

@@ -18,21 +18,22 @@ import json
 import os
 import shutil
 import stat
-import tempfile
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import remove
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery import bolt, wal
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable, Unsupported
 
 # Other files stay in place: the directory of an unmanaged server may also hold its certificates, and `node-id` keeps its name.
 DATA = ("raft", bolt.STATE, "identity")
 FOLDER = "before-recovery-"
 COPYING, MOVING = ".copying", ".moving"
 RECORD = "recovery.json"
+VAULT_WAL = "raft/wal/wal-meta.db"
 PEERS = "raft/peers.json"
 SPARE_BYTES = 32 << 20  # free space that must remain after a copy, so that the server can start
 ATTEMPTS = 3  # A running server may replace a page or a segment while it is being read.
@@ -48,6 +49,8 @@ class Record(t.TypedDict):
 
 def read_log(path: str) -> RaftLog | None:
     """Read the log in a data directory or in a copy of it. Return None if it belongs to no cluster. Raise Unreadable."""
+    if os.path.exists(f"{path}/{VAULT_WAL}") and not os.path.exists(f"{path}/{bolt.LOG}"):
+        raise Unsupported(f"{path} has a log in the format of Vault's setting raft_wal, which is not supported")
     if wal.segments(path):
         reader = wal.read
     elif any(os.path.exists(f"{path}/{name}") for name in (bolt.STATE, bolt.LOG)):
@@ -184,14 +187,14 @@ class DataDirectory:
             now += 1
         os.mkdir(name + suffix, 0o700)
         _take_owner(name + suffix, os.stat(self.path))
-        _sync(self.path)
+        _files.sync(self.path)
         return name + suffix
 
     def _complete(self, folder: str) -> str:
         name = os.path.splitext(folder)[0]
-        _sync(folder)
+        _files.sync(folder)
         os.rename(folder, name)
-        _sync(self.path)
+        _files.sync(self.path)
         return name
 
 
@@ -208,7 +211,7 @@ def _copy(source: str, target: str) -> None:
         shutil.copyfile(source, target)
     shutil.copystat(source, target)
     _take_owner(target, status)
-    _sync(target)
+    _files.sync(target)
 
 
 def _move(source: str, target: str) -> None:
@@ -221,30 +224,17 @@ def _move(source: str, target: str) -> None:
             if exc.errno not in (errno.EBUSY, errno.EXDEV):
                 raise
     _copy(source, target)
-    _sync(os.path.dirname(target))
+    _files.sync(os.path.dirname(target))
     if faults := remove(source):
         raise RaftError(f"the data was copied to {target}, but this could not be removed: {', '.join(faults)}. Remove it, and run again")
 
 
 def _write_json(path: str, content: object) -> None:
     """Replace a file durably. It gets the owner of its directory."""
-    directory = os.path.dirname(path)
-    with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=directory, prefix=".new-", delete=False) as stream:
-        json.dump(content, stream)
-    _take_owner(stream.name, os.stat(directory))
-    _sync(stream.name)
-    os.replace(stream.name, path)
-    _sync(directory)
+    directory = os.stat(os.path.dirname(path))
+    _files.write(path, json.dumps(content).encode(), owner=(directory.st_uid, directory.st_gid) if os.getuid() == 0 else None)
 
 
 def _take_owner(path: str, model: os.stat_result) -> None:
     if os.getuid() == 0:
         os.chown(path, model.st_uid, model.st_gid, follow_symlinks=False)
-
-
-def _sync(path: str) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

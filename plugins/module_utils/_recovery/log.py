@@ -16,6 +16,10 @@ class Unreadable(RaftError):
     """A Raft log is damaged, incomplete or in an unknown format."""
 
 
+class Unsupported(Unreadable):
+    """A Raft log has a known format that cannot be read here. It may be sound."""
+
+
 class Position(t.NamedTuple):
     """The term and index of a log's last entry. Of two logs, the one with the higher position is more up to date."""
 

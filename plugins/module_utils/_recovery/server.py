@@ -10,7 +10,6 @@ import contextlib
 import functools
 import os
 import pwd
-import re
 import shlex
 import socket
 import subprocess
@@ -21,11 +20,10 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer
 
-PROPERTIES = "LoadState,ActiveState,UnitFileState,User,Group,Environment,EnvironmentFiles"
+PROPERTIES = "LoadState,ActiveState,UnitFileState,User,Group"
 RECOVER = ("operator", "raft", "recover")
 CONNECT_TIMEOUT_S = 2.0
 
@@ -58,7 +56,7 @@ class Server:
         """Return whether the host has a service that could be started."""
         if self._installation.unit:
             return self._unit.get("LoadState") == "loaded"
-        return any(map(os.path.exists, self._installation.configuration_files))
+        return any(map(os.path.exists, self._installation.settings.files))
 
     @property
     def running(self) -> bool:
@@ -111,7 +109,7 @@ class Server:
 
     def recover_command(self, *flags: str) -> str:
         """Run `holdfast operator raft recover` and return its output. Raise RaftError with its message if it refuses."""
-        done = self._run(*(f"-config={file}" for file in self._installation.configuration_files), *flags)
+        done = self._run(*(f"-config={file}" for file in self._installation.settings.files), *flags)
         if done.returncode:
             raise RaftError(f"holdfast {' '.join(RECOVER)} refused: {' '.join((done.stderr or done.stdout).split()).rstrip('.')}")
         return done.stdout
@@ -128,7 +126,7 @@ class Server:
         # The module's own run_command cannot change the account.
         return subprocess.run(  # pylint: disable=ansible-bad-function
             [self._installation.program, *RECOVER, *flags],
-            env={**os.environ, **self._environment()},
+            env={**os.environ, **self._installation.settings.environment},
             cwd="/",
             umask=0o077,
             stdin=subprocess.DEVNULL,
@@ -138,16 +136,6 @@ class Server:
             check=False,
             **account,
         )
-
-    def _environment(self) -> dict[str, str]:
-        files = re.findall(r"(\S+) \(ignore_errors", self._unit.get("EnvironmentFiles", ""))
-        if not self._installation.unit:
-            files = [f"{os.path.dirname(self._installation.configuration_files[0])}/environment"]
-        found = dict(word.partition("=")[::2] for word in shlex.split(self._unit.get("Environment", "")))
-        for name, value in re.findall(r"(?m)^\s*(\w+)=(.*?)\s*$", "\n".join(map(text_of, files))):
-            quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
-            found[name] = value if not quoted else value[1:-1] if value[0] == "'" else re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
-        return found
 
 
 def listening(peers: t.Sequence[Peer]) -> list[str]:

@@ -21,7 +21,7 @@ import tempfile
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files
 from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
@@ -201,7 +201,7 @@ class FileKeyStore:
             return (
                 f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a place of its own, "
                 "with holdfast_home or another holdfast_cluster_name; move the file away only if the cluster that it belongs to is gone. "
-                "To bring that cluster back from a snapshot, keep the file, and see Rebuild a lost cluster in docs/scheduled-snapshots.md"
+                "To bring that cluster back from a snapshot, keep the file, and see Rebuild a lost cluster in docs/backup-and-restore.md"
             )
         if os.path.lexists(self.path):
             return self._useless()
@@ -392,8 +392,5 @@ def _bytes(path: str) -> bytes | None:
 
 
 def _sync_directory(path: str) -> None:
-    directory = os.open(os.path.dirname(os.path.abspath(path)), os.O_RDONLY)
-    try:
-        os.fsync(directory)
-    finally:
-        os.close(directory)
+    """Sync the directory of a key file. New unseal keys exist nowhere else, so a directory that cannot be synced is an error."""
+    _files.sync(os.path.dirname(os.path.abspath(path)))

@@ -17,7 +17,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import write
+from ansible_collections.holdfast.raft.plugins.module_utils._files import write_credential
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import check_replaceable, replace_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     call,
@@ -75,7 +75,7 @@ def _rewrite(path: str, content: bytes) -> None:
         before = os.stat(target)
     except OSError as exc:
         raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
-    write(target, content, 0o600)
+    write_credential(target, content, 0o600)
     with contextlib.suppress(OSError):  # On failure, the file stays private.
         os.chown(target, before.st_uid, before.st_gid)
         if not before.st_mode & 0o007:
@@ -165,7 +165,7 @@ def rekey(
     nonce = job.begin({**wish, "require_verification": verified, "backup": not verified})
     before = os.path.join(place, f"{BEFORE}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{nonce[:8]}.keys.json")
     try:
-        write(before, content, 0o600)
+        write_credential(before, content, 0o600)
         answer = dict(job.give(_plain(content), nonce))
     except RaftError:
         _forget(job, nonce, before)

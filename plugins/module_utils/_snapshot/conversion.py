@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import re
 import subprocess
 import typing as t
 
@@ -18,10 +19,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, seal_key_from_file, token_in
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 Report = t.Dict[str, t.Any]
-SHOWN_LOGINS = 20
-CONVERTER_ADVICE = "; name each with --leave-behind to accept that"  # Modules and playbooks do not have this option.
+SHOWN_LOGINS, SHOWN_NAMES = 20, 10
+CONSENT = re.compile(r"; name each (with|in) \S+ to accept that")  # It ends a refusal that only needs the operator's consent.
 SPEC: _module.Spec = {
     "leave_behind": {"type": "list", "elements": "str", "default": []},
     "converter": {"type": "path"},
@@ -92,6 +94,7 @@ def describe(report: Report) -> list[str]:
     return [
         *([f"moves: {moves}"] if moves else []),
         *(f"left behind: {item['name']} ({item['what'].rstrip('.')})" for item in report.get("left_behind") or ()),
+        *(f"differs: {item['name']} ({item['what'].rstrip('.')})" for item in report.get("findings") or ()),
         *([] if kept is None else ["must log in again: every client, because only the tokens given to this run move"]),
         *logins[:SHOWN_LOGINS],
         *([f"must log in again: {len(logins) - SHOWN_LOGINS} more"] if len(logins) > SHOWN_LOGINS else []),
@@ -102,9 +105,18 @@ def describe(report: Report) -> list[str]:
 
 def refusal(report: Report) -> str:
     """Return why the report forbids the move, with the way to accept what stays behind, or "" if it allows the move."""
-    names = ",".join(dict.fromkeys(item["name"] for item in report.get("left_behind") or ()))
-    unaccepted = any(not item["accepted"] for item in report.get("left_behind") or ())
-    advice = [f"To go on without what is left behind, set leave_behind (in the playbooks: holdfast_leave_behind={names})"]
-    return ". ".join(
-        text.replace(CONVERTER_ADVICE, "").rstrip(".") for text in [*(report.get("refusals") or ()), *(advice if unaccepted else ())]
-    )
+    items = [*(report.get("left_behind") or ()), *(report.get("findings") or ())]
+    names = list(dict.fromkeys(item["name"] for item in items))
+    refusals = [text.rstrip(".") for text in report.get("refusals") or () if not CONSENT.search(text)]
+    if missing := list(dict.fromkeys(item["name"] for item in items if not item["accepted"])):
+        # Ansible splits -e NAME=VALUE at spaces, and the playbooks split the value at commas.
+        setting = (
+            json.dumps({"holdfast_leave_behind": names})
+            if re.search(r"[\s,]", "".join(names))
+            else f"holdfast_leave_behind={','.join(names)}"
+        )
+        refusals.append(
+            f"The move would lose or change {shortened(missing, SHOWN_NAMES)}. Name each one that you accept in leave_behind (in the "
+            f"playbooks: {setting})"
+        )
+    return ". ".join(refusals)

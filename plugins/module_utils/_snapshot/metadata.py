@@ -11,6 +11,7 @@
 from __future__ import annotations
 
 import base64
+import gzip
 import hashlib
 import json
 import traceback
@@ -25,7 +26,9 @@ ROOT_KEY = b"core/hsm/barrier-unseal-keys"
 # Written once at initialisation, so its ciphertext is the same in all snapshots of a cluster and unique to that cluster.
 ORIGIN = b"core/cluster/local/info"
 RECOVERY_KEY = b"core/recovery-key"  # The secret that the recovery keys are shares of, encrypted by the seal.
-KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY)
+KEYRING = b"core/keyring"
+AUDIT_TABLES = (b"core/audit", b"core/local-audit")
+KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY, KEYRING, *AUDIT_TABLES)
 CIPHERTEXT, IV, KEY_INFO, KEY_ID = 1, 2, 5, 3  # Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
 KEK_SIZE = 32
 MAX_RECORD = 64 << 20
@@ -170,6 +173,27 @@ class SnapshotContents:
         own, theirs = (state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other))
         return own == theirs
 
+    def audit_entries(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> list[dict[str, t.Any]] | None:
+        """Return the stored audit devices, or None if neither the unseal keys `shares` nor a static seal key decrypts them."""
+        keys = list(seal_keys)
+        parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))[: self.threshold]
+        if parts and len(set(map(len, parts))) == 1 and parts[0]:
+            keys.append(parts[0] if self.threshold == 1 else combine(parts))
+        stored = next(filter(None, (_decrypted(key, self._values.get(ROOT_KEY, b"")) for key in keys)), b"")
+        try:
+            keyring = json.loads(self._opened(KEYRING, base64.b64decode(json.loads(stored)[0])))
+            terms = {key["Term"].to_bytes(4, "big"): base64.b64decode(key["Value"]) for key in keyring["Keys"]}
+            tables = [self._opened(name, terms[self._values[name][:4]]) for name in AUDIT_TABLES if name in self._values]
+            texts = [gzip.decompress(table[1:]) if table.startswith(b"G") else table for table in tables]
+            return [entry for text in texts for entry in json.loads(text)["entries"] or ()]
+        except (LookupError, ValueError):
+            return None
+
+    def _opened(self, name: bytes, key: bytes) -> bytes:
+        """Decrypt a record of the barrier, or return b"". It starts with the key's term and a version. Version 2 authenticates the name."""
+        record = self._values[name]
+        return _aes_gcm(key, record[5:], name if record[4] == 2 else None) or b""
+
     def _recovery_key(self, seal_keys: t.Sequence[bytes]) -> bytes | None:
         return next(filter(None, (_decrypted(key, self._values.get(RECOVERY_KEY, b"")) for key in seal_keys)), None)
 
@@ -282,14 +306,18 @@ def _inverse(a: int) -> int:
 
 def _decrypted(key: bytes, blob: bytes) -> bytes | None:
     """Decrypt a BlobInfo with AES-GCM. Return None for a wrong key. The Shamir seal puts the IV before the ciphertext."""
+    return _aes_gcm(key, _field(blob, IV) + _field(blob, CIPHERTEXT), None)
+
+
+def _aes_gcm(key: bytes, sealed: bytes, associated: bytes | None) -> bytes | None:
+    """Decrypt an IV and the ciphertext that follows it. Return None for a wrong key."""
     try:
         from cryptography.exceptions import InvalidTag  # pylint: disable=import-outside-toplevel
         from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # pylint: disable=import-outside-toplevel
     except ImportError:
         raise MissingLibrary("cryptography", traceback.format_exc()) from None
-    sealed = _field(blob, IV) + _field(blob, CIPHERTEXT)
     try:
-        return bytes(AESGCM(key).decrypt(sealed[:12], sealed[12:], None))
+        return bytes(AESGCM(key).decrypt(sealed[:12], sealed[12:], associated))
     except (InvalidTag, ValueError):
         return None
 

@@ -19,7 +19,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, publish, temporary_file_for
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.transfer import routes, unused
 
 DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
@@ -96,12 +97,12 @@ class Restore:
             return
         path, contents = unused(directory, "dump"), SnapshotContents("the database")
         with temporary_file_for(path) as partial:
-            dump = self.database.save(partial, contents)
+            dump = self.database.save(partial.name, contents)
             self.claimed = contents.provable
             if self.claimed:
                 self._prove_kinship(contents)
             if keep and dump.entries:
-                publish(partial, path)
+                publish(partial.name, path)
                 self.backup_file = path
 
     def _prove_kinship(self, present: SnapshotContents) -> None:

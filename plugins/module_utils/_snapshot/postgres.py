@@ -19,7 +19,7 @@ import subprocess
 import tempfile
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, KeyStoreError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of, with_tls
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import ROOT_KEY, SEAL_CONFIG, SnapshotContents
 
@@ -242,32 +242,6 @@ class Program:
         lines = [line.strip() for line in self._errors.read().decode("utf-8", "replace").splitlines() if line.strip()]
         told = next((line for line in lines if re.search(r"error|fatal", line, re.IGNORECASE)), lines[0] if lines else "no reason given")
         return re.sub(r"^(psql|pg_\w+)(:<stdin>:\d+)?: (error: )?", "", told)
-
-
-@contextlib.contextmanager
-def temporary_file_for(path: str) -> t.Iterator[str]:
-    """Yield a new, empty file (mode 0600) in the directory of `path`. It is deleted afterwards unless `publish` has renamed it."""
-    directory = os.path.dirname(os.path.abspath(path))
-    try:
-        fd, partial = tempfile.mkstemp(prefix=".dump-", dir=directory)
-        os.close(fd)
-    except OSError as exc:
-        raise KeyStoreError(f"no file can be created in {directory}: {exc.strerror}") from exc
-    try:
-        yield partial
-    finally:
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(partial)
-
-
-def publish(partial: str, path: str) -> None:
-    """Sync a complete file and rename it to `path`."""
-    try:
-        with open(partial, "rb") as stream:
-            os.fsync(stream.fileno())
-        os.replace(partial, path)
-    except OSError as exc:
-        raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
 
 
 def _entry(line: bytes) -> tuple[bytes, bytes]:

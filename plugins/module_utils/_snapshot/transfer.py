@@ -10,7 +10,6 @@ import contextlib
 import dataclasses
 import functools
 import os
-import tempfile
 import time
 import typing as t
 
@@ -19,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import N
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, is_holdfast, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as share_checks
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     ArchiveError,
@@ -32,7 +31,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     SharesRefused,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     from_file,
@@ -41,12 +40,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     shares_in,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, compatibility
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, audit, compatibility, stalls
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import KEYS_ADVICE, SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
-RESTORE_START_TIMEOUT_S = 5.0  # seconds for OpenBao and Vault to start a restore that they have accepted
+RESTORE_START_TIMEOUT_S = 8.0  # seconds for OpenBao and Vault to seal after a restore. They first wait 5 s for the followers.
 KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state that it has just restored
 
 
@@ -102,28 +103,19 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
     """
     before, after = SnapshotContents(path), SnapshotContents(path)
     old = described(path, before)
-    directory = os.path.dirname(os.path.abspath(path))
-    try:
-        fd, partial = tempfile.mkstemp(prefix=".snapshot-", dir=directory)
-    except OSError as exc:
-        raise KeyStoreError(f"no file can be created in {directory}: {exc.strerror}") from exc
-    try:
-        with os.fdopen(fd, "wb") as stream:
-            cluster.leader().download(f"{RAFT}/snapshot", stream.write)
-            stream.flush()
-            os.fsync(stream.fileno())
-        new = archive.check(partial, after.glance)
+    with temporary_file_for(path) as partial:
+        try:
+            with partial:
+                cluster.leader().download(f"{RAFT}/snapshot", partial.write)
+            new = archive.check(partial.name, after.glance)
+        except OSError as exc:
+            raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
         if old is not None and old.state_sha256 == new.state_sha256:
             return False, old
         if not force:
             check_origin(path, before, after)
-        os.replace(partial, path)
-        return True, new
-    except OSError as exc:
-        raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
-    finally:
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(partial)
+        publish(partial.name, path)
+    return True, new
 
 
 def unused(directory: str, ending: str) -> str:
@@ -171,7 +163,10 @@ class Restore:
     foreign: bool = False
     backup_file: str = ""
     holdfast: bool = False
+    audit_advice: str = ""  # for a timeout that an audit device may have caused
     sealing: bool = False  # whether the restore seals the servers
+    opened: bool = False  # whether a server has accepted the snapshot's keys, so that only those are valid
+    silent_since: float = 0.0  # the monotonic time since which the leader has not responded
     target: int | None = None  # the index at which a server has applied the restore
 
     def observe(self) -> Client:
@@ -189,7 +184,7 @@ class Restore:
         self.holdfast = product == HOLDFAST
         compatibility.check_product(self.contents, leader.url, product)
         compatibility.check_seal(self.contents, leader.url, node.seal_type)
-        present = share_checks.present_state(leader)
+        present = present_state(leader)
         self.same_cluster = present is not None and bool(present.origin) and present.origin == self.contents.origin
         self._check_seal_key()
         if self.shares:
@@ -201,6 +196,20 @@ class Restore:
             compatibility.check_place(self.contents, leader.url, self.same_cluster)
         if self.contents.seal_type != "shamir":
             self._check_recovery_keys(present, leader.url)
+
+    def examine_audit(self, product: Product, wanted: t.Sequence[Device] | None, own_keys_file: str) -> list[str]:
+        """Raise Refused if the snapshot's audit devices conflict with `wanted`, which is None if unknown. Otherwise return warnings.
+
+        `own_keys_file` has the cluster's unseal keys, which also open its own snapshots.
+        """
+        shares = self.shares
+        if own_keys_file and not shares:
+            with contextlib.suppress(KeyStoreError):
+                shares = shares_in(from_file(own_keys_file))
+        stored = self.contents.audit_entries(shares, list(self._seal_keys.values()) if self.contents.seal_type == "static" else [])
+        if product == OPENBAO and stored != []:
+            self.audit_advice = audit.LIKELY_CAUSE
+        return [] if stored is None or wanted is None else audit.compare(self.path, stored, wanted, product)
 
     @functools.cached_property
     def _seal_keys(self) -> dict[str, bytes]:
@@ -340,18 +349,53 @@ class Restore:
                 return []
             # Unseal the leader first. It already has the restored state, so if it rejects the keys, that is final.
             self._open(leader.url, patient=False)
-            for_each([url for url in urls if url != leader.url], self._open)
+            self.opened = bool(self.shares)
+            self._open_followers([url for url in urls if url != leader.url], leader.url)
         return self.waiter.until(
-            lambda: self._read_and_reopen(urls),
+            lambda: self._read_and_reopen(urls, leader.url),
             self._settled,
             "every server to hold the restored state",
             tolerate=(Unreachable, ApiError),
             describe=self._missing,
         )
 
-    def _read_and_reopen(self, urls: t.Sequence[str]) -> list[Node]:
+    def _open_followers(self, urls: t.Sequence[str], leader: str) -> None:
+        """Unseal the followers. Raise RaftError if the restore does not reach some of them, which waiting cannot change."""
+        deadline = time.monotonic() + self._allowing_for_size(stalls.FOLLOWER_WAIT_S)
+
+        def left_behind(url: str) -> Node | None:
+            def is_decided(node: Node) -> bool:
+                return node.reachable and (node.sealed or self._has_other_id(node) or time.monotonic() > deadline)
+
+            if self.sealing and not self.holdfast:
+                what = f"{url} to receive the snapshot"
+                node = self.waiter.until(lambda: try_node(self._client(url)), is_decided, what, describe=_wrong)
+                if not node.sealed and not self._has_other_id(node):
+                    return node
+            self._open(url)
+            return None
+
+        if nodes := [node for node in for_each(urls, left_behind) if node]:
+            raise stalls.followers_left_behind(nodes, leader)
+
+    def _allowing_for_size(self, seconds: float) -> float:
+        return seconds + os.path.getsize(self.file or self.path) / stalls.BYTES_PER_S
+
+    def _watch(self, leader: Node) -> None:
+        """Raise RaftError if a Vault that has accepted the snapshot stays silent. It can deadlock before it restores anything."""
+        self.silent_since = (self.silent_since or time.monotonic()) if leader.silent else 0.0
+        is_vault = any(node.url == leader.url and node.product == VAULT.name for node in self.before)
+        seconds = time.monotonic() - self.silent_since
+        if is_vault and leader.silent and not self.opened and seconds > self._allowing_for_size(stalls.SILENCE_S):
+            raise stalls.silent_leader(leader.url, seconds)
+
+    def _read_and_reopen(self, urls: t.Sequence[str], leader: str) -> list[Node]:
         """Read the servers' states, and unseal any that has sealed itself again after it accepted the snapshot's keys."""
         nodes = read_nodes(urls, within(self.cluster.settings, self.waiter))
+        for node in nodes:
+            if node.url == leader:
+                self._watch(node)
+                self.opened |= self.other_recovery_keys and bool(self.shares) and self._has_other_id(node)
         if self.foreign and self.shares:
             for_each([node.url for node in nodes if node.reachable and node.sealed], self._open)
         return nodes
@@ -395,6 +439,7 @@ class Restore:
         def look() -> bool | None:
             client = self._client(leader.url)
             node = try_node(client)
+            self._watch(node)
             if not node.reachable:
                 return None
             if node.sealed or self._has_other_id(node):

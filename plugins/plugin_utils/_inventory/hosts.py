@@ -72,7 +72,7 @@ def preflight_host(member: Member, values: Variables, present: bool) -> dict[str
         "state": bool(seen.get("has_data")),
         **{name: bool(seen.get(name)) for name in ("running", "restart")},
         **{name: str(seen.get(name) or "") for name in ("ca", "certificate")},
-        **({"seal": seen["seal"]} if seen.get("seal") else {}),
+        **{name: seen[name] for name in ("seal", "audit_blocks") if seen.get(name)},
         **{name: absolute(values.get(f"holdfast_{name}")) for name in ("tls_cert", "tls_key")},
     }
 

@@ -17,7 +17,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 
 
-# The wording of each default is part of the released interface, which `make test-released` compares.
 class Setting(t.NamedTuple):
     """The description of one playbook variable.
 
@@ -87,8 +86,8 @@ SETTINGS = {
     # The token
     "holdfast_token": Setting(
         "str",
-        "A token for the API; BAO_TOKEN or VAULT_TOKEN in the environment also works. Without one, the stored root token is used.",
-        default="where the unseal shares are",
+        "A token for the API; BAO_TOKEN or VAULT_TOKEN in the environment also works.",
+        default="the stored root token",
     ),
     "holdfast_token_file": Setting("path", "A file with the token, alone or as `root_token` in JSON. Overrides holdfast_token."),
     "holdfast_token_command": Setting("list", "A command that prints the token when its last argument is `read`. Overrides the other two."),
@@ -128,20 +127,20 @@ SETTINGS = {
         "list",
         "Files of public PGP keys, one for each key holder. Implies holdfast_leave_sealed.",
         f"{CHANGE}, rekey",
-        "shares are not encrypted",
+        "the keys are not encrypted",
     ),
     # The servers' software and configuration
     "holdfast_release": Setting(
         "path",
         "The release file of OpenBao or Vault to install, as it is published: .tar.gz, .zip or .deb. Keep it set for as long as "
         "the cluster exists.",
-        CHANGE,
-        "the servers are of holdfast",
+        f"{CHANGE}, drill",
+        "holdfast is installed",
     ),
     "holdfast_release_checksum": Setting(
         "str",
         "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list of checksums.",
-        CHANGE,
+        f"{CHANGE}, drill",
         "the file is not verified",
     ),
     "holdfast_seal": Setting(
@@ -149,17 +148,17 @@ SETTINGS = {
         "Auto-unseal: the seal type with the settings of the server's `seal` block, such as "
         "`{transit: {address: …, mount_path: transit, key_name: …, token: …}}`. With `{static: {}}` the playbook generates a key and "
         "stores it as seal.key in holdfast_secrets_dir.",
-        CHANGE,
-        "shares",
+        f"{CHANGE}, rekey, restore, clean, drill",
+        "no auto-unseal",
     ),
     "holdfast_rotate_seal_key": Setting(
         "bool", "Also replace the static seal key that build made. Every server restarts twice, one at a time.", "rekey", "false"
     ),
     "holdfast_audit": Setting(
         "list",
-        "The audit devices, as dictionaries with type, path, description and options, such as "
+        "The audit devices, as dictionaries with type, path, description, options and declare, such as "
         "`[{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]`.",
-        CHANGE,
+        f"{CHANGE}, restore, migrate",
     ),
     "holdfast_auto_join": Setting("str", "The auto-join expression with which a joining server finds the leader.", BUILD),
     "holdfast_auto_join_scheme": Setting("str", "The scheme of the addresses that auto-join finds.", BUILD, "https", ("http", "https")),
@@ -167,7 +166,7 @@ SETTINGS = {
     "holdfast_leader_tls_servername": Setting("str", "The name that the leader's certificate must have.", BUILD),
     "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration.", CHANGE),
     "holdfast_environment": Setting("dict", "Environment variables of the servers' processes, which may be secrets.", CHANGE),
-    "holdfast_extras": Setting("list", "Optional features to include in the holdfast archive, such as aws.", BUILD),
+    "holdfast_extras": Setting("list", "Optional features to include in the holdfast archive, such as aws.", f"{BUILD}, drill"),
     # Mounts, policies and roles
     "holdfast_config": Setting(
         "list",
@@ -178,8 +177,12 @@ SETTINGS = {
         "list", "API paths below which every object that holdfast_config does not name is deleted.", "build, configure"
     ),
     "holdfast_config_resend": Setting(
-        "bool", "Send the `write_only` values of holdfast_config again, such as changed passwords.", "build, configure", "false"
+        "bool", "Send all `write_only` values of holdfast_config again, but generate no new key.", "build, configure", "false"
     ),
+    "holdfast_config_resend_only": Setting(
+        "list", "The paths of the entries to send again, such as a user with a changed password.", "build, configure"
+    ),
+    "holdfast_export_file": Setting("path", "The file on the controller that gets the cluster's configuration.", "export_config"),
     # PostgreSQL
     "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
     "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
@@ -187,7 +190,7 @@ SETTINGS = {
         "str",
         "The connection string for the controller, if it differs from holdfast_postgresql_url.",
         "snapshot, restore, clean",
-        "the same",
+        "the servers' connection string",
     ),
     "holdfast_postgresql_table": Setting("str", "The table that holds the data.", default="openbao_kv_store"),
     # Restarts
@@ -203,6 +206,9 @@ SETTINGS = {
     "holdfast_before_host": Setting("path", "A file of tasks that run on each host before its restart.", "rolling_restart"),
     "holdfast_after_host": Setting("path", "A file of tasks that run on each host after its restart.", "rolling_restart"),
     "holdfast_finish_upgrade": Setting("bool", "Finish the upgrade. A rollback is impossible afterwards.", "upgrade", "false"),
+    "holdfast_accept_policies": Setting(
+        "list", "The policies whose holders may become able to get other policies when the upgrade is finished.", "upgrade"
+    ),
     # Removing servers
     "holdfast_remove": Setting(
         "list",
@@ -228,7 +234,7 @@ SETTINGS = {
     ),
     # Snapshots
     "holdfast_snapshot_file": Setting(
-        "path", "The file to save or to restore.", "snapshot, restore, upgrade, decommission, drill", "a new one"
+        "path", "The file to save or to restore.", "snapshot, restore, upgrade, decommission, drill", "a new file"
     ),
     "holdfast_snapshot_keep": Setting(
         "int",
@@ -257,13 +263,13 @@ SETTINGS = {
         "restore",
         "false",
     ),
-    "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore, drill", "600"),
+    "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore, drill, migrate", "600"),
     "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
     # Migration
     "holdfast_convert": Setting("bool", "Convert a snapshot of another product. See [Migrate](migrate.md).", "restore", "false"),
     "holdfast_leave_behind": Setting(
         "list",
-        "The mounts and features that the new product cannot serve and that may be dropped. Implies holdfast_convert.",
+        "The mounts, features and differences that you accept to lose, as the report names them. Implies holdfast_convert.",
         "restore, migrate",
     ),
     "holdfast_migrate_from": Setting("str", "The inventory group of the old cluster.", "migrate"),
@@ -283,10 +289,16 @@ SETTINGS = {
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", "status", "true"),
     "holdfast_status_hosts": Setting(
-        "bool", "Log in to the hosts to look for causes: after a problem, and always for OpenBao and Vault.", "status", "true"
+        "bool",
+        "Log in to the hosts to look for the cause of a failure. The playbook `status` always does for OpenBao and Vault.",
+        default="true",
     ),
     "holdfast_certificate_days": Setting(
-        "int", "A certificate that expires within this many days is a problem. Lower it for short-lived ones.", "status", "14", least=0
+        "int",
+        "A certificate that expires within this many days is a problem. If this is not set, at most a fifth of its lifetime counts.",
+        "status",
+        "14",
+        least=0,
     ),
 }
 ROLES = {"holdfast_node": holdfast_node.SPEC, "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}}}
@@ -337,12 +349,14 @@ PLAIN = (str, int, float, list, dict)
 PREFIX = "holdfast_"
 # Inventories that are older than these variables may use a similar name for something else, so that is never an error.
 ADDED_AFTER_0_2 = (
+    "holdfast_accept_policies",
     "holdfast_back",
     "holdfast_convert",
     "holdfast_leave_behind",
     "holdfast_migrate_from",
     "holdfast_local_dir",
     "holdfast_config",
+    "holdfast_export_file",
     "holdfast_certificate_days",
     "holdfast_data_dir",
     "holdfast_drill_host",
@@ -387,10 +401,8 @@ def used_by(playbook: str) -> set[str]:
     names = {name for name, setting in SETTINGS.items() if setting.playbooks == "all" or parts & set(setting.playbooks.split(", "))}
     if parts & {"build", "rolling_restart", "shrink", "clean"}:
         names |= known() - set(SETTINGS) - {"holdfast_api", "holdfast_plan"}
-    if "drill" in parts:  # It rehearses the upgrade to the version that these name.
-        names |= {"holdfast_release", "holdfast_release_checksum", "holdfast_node_archive", "holdfast_extras", "holdfast_seal"}
-    if parts & {"rekey", "restore", "clean"}:
-        names.add("holdfast_seal")  # It says whether there is a seal key to check or to keep.
+    if "drill" in parts:  # It rehearses the upgrade to this archive. The table has no role variables.
+        names.add("holdfast_node_archive")
     return names
 
 

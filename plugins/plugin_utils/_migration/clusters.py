@@ -12,6 +12,7 @@ import json
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
@@ -46,14 +47,22 @@ def token_of(plan: Plan) -> Options:
 
 
 class Clusters:
-    """The old and the new cluster. `keys` is the file with the old cluster's unseal or recovery keys."""
+    """The old and the new cluster.
+
+    `keys` is the file with the old cluster's unseal or recovery keys. `filled` has those servers of the new cluster that get the snapshot.
+    """
 
     def __init__(self, plan: Plan, run_module: RunModule) -> None:
         self.old = old_plan(plan)
-        self.new = as_restore(plan, self.old)
+        self.new = self.filled = as_restore(plan, self.old)
         self.keys = self.new.variables.path("holdfast_restore_shares_file")
         self.leave_behind = plan.variables.names("holdfast_leave_behind")
         self._run_module = run_module
+
+    def fill_only(self, host: str) -> None:
+        """Leave out all servers of the new cluster but the one on `host`."""
+        others = [other for other in self.new.wanted if other != host]
+        self.filled = dataclasses.replace(self.new, variables=self.new.variables.overridden(holdfast_remove=others))
 
     def _run(self, plan: Plan, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
         api = {**plan.api(), "token": plan.variables.text("holdfast_token")}
@@ -65,12 +74,12 @@ class Clusters:
 
     @property
     def on_new(self) -> RunModule:
-        return functools.partial(self._run, self.new)
+        return functools.partial(self._run, self.filled)
 
     @property
     def on_copy(self) -> RunModule:
         """Return a runner for the new cluster after the restore, when it accepts the old cluster's token."""
-        return functools.partial(self._run, self.new, **token_of(self.old))
+        return functools.partial(self._run, self.filled, **token_of(self.old))
 
     def nodes(self, plan: Plan) -> dict[str, ModuleResult]:
         """Return the status of each host's server. No token is sent."""
@@ -84,7 +93,12 @@ class Clusters:
         timeout = plan.variables.number("holdfast_wait_timeout", 120)
         return self._run(plan, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options})
 
-    def convert(self, path: str, target: str, **options: t.Any) -> ModuleResult:
+    def check(self, target: str) -> ModuleResult:
+        """Return what the old cluster's API shows about the move. The trial compares the settings."""
+        found = self.on_old("migration_check", to=target.lower(), leave_behind=self.leave_behind, settings=False)
+        return {name: value for name, value in found.items() if name not in ("changed", "failed", "warnings", "deprecations")}
+
+    def convert(self, path: str, target: str, also_left: t.Sequence[str] = (), **options: t.Any) -> ModuleResult:
         """Convert a snapshot, or examine it without the option `dest`, and return the report.
 
         The new cluster's seal is used, which also shows that this seal opens the data.
@@ -94,7 +108,7 @@ class Clusters:
             "migration_convert",
             path=path,
             to=target.lower(),
-            leave_behind=self.leave_behind,
+            leave_behind=[name for name in (*self.leave_behind, *also_left) if not findings.is_name(name)],
             converter=_converter.install(self.new.variables),
             shares_file=self.keys,
             seal=json.dumps(seal) if seal else None,

@@ -11,6 +11,7 @@ import json
 import os
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 # Each stage is recorded before the first change that depends on it.
@@ -27,6 +28,7 @@ Stage = t.Literal[
     "returned",
 ]
 HAS_COPY: tuple[Stage, ...] = ("stopped", "restored", "proven", "done")
+MOVING: tuple[Stage, ...] = ("none", "begun", "stopping", "stopped", "restored", "proven")
 GOING_BACK: tuple[Stage, ...] = ("cancelling", "returning")
 # The stage that holdfast_back leads to. The other stages stay as they are.
 BACK: dict[Stage, Stage] = {"begun": "cancelling", "stopping": "cancelling", **dict.fromkeys(HAS_COPY, "returning")}
@@ -76,13 +78,4 @@ def read(path: str) -> str:
 def write(path: str, text: str) -> None:
     """Replace a private file atomically and durably."""
     os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
-    with open(os.open(f"{path}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as stream:
-        stream.write(f"{text}\n")
-        stream.flush()
-        os.fsync(stream.fileno())
-    os.replace(f"{path}.new", path)
-    directory = os.open(os.path.dirname(path), os.O_RDONLY)
-    try:
-        os.fsync(directory)
-    finally:
-        os.close(directory)
+    _files.write(path, f"{text}\n".encode())

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The reasons to refuse a migration. Each function returns a message, or "" if the run may continue, and changes nothing."""
+"""The reasons to refuse a migration. Each function returns its messages, or nothing if the run may continue."""
 
 from __future__ import annotations
 
@@ -91,8 +91,11 @@ def record_error(found: record.Record, back: bool, old: Plan, new: Plan) -> str:
     return _first(cases)
 
 
-def host_error(plan: Plan) -> str:
-    """Check that the playbook can stop and start the server on every host, from the results of raft_data."""
+def host_error(plan: Plan, first: str = "") -> str:
+    """Check that the playbook can stop and start the server on every host, from the results of raft_data.
+
+    If only the host `first` gets the snapshot, an interrupted run may have emptied the others.
+    """
     for host in plan.wanted:
         seen = plan.hostvars[host].get("_hf_data") or {}
         cases: Cases = (
@@ -102,7 +105,10 @@ def host_error(plan: Plan) -> str:
                 "gone for good, take it out of the inventory",
             ),
             (not seen.get("installed"), f"The host {host} has no server. If it was installed by other means, set holdfast_service"),
-            (not seen.get("last_index") and not seen.get("damage"), f"The server on {host} has no data, so it is not in {plan.name}"),
+            (
+                first in ("", host) and not seen.get("last_index") and not seen.get("damage"),
+                f"The server on {host} has no data, so it is not in {plan.name}",
+            ),
         )
         if fault := _first(cases):
             return fault
@@ -150,10 +156,8 @@ class Facts(t.NamedTuple):
     keeps_token: bool  # The new cluster's variables will lead to a valid token after the move.
 
 
-def move_error(old: Plan, new: Plan, facts: Facts) -> str:
-    """Check that the move destroys nothing, and that the operator can unseal and manage the new cluster afterwards."""
-    before, after = facts.old_proofs, facts.new_proofs
-    same_seal = "Build the new cluster with the old one's seal; see Auto-unseal in docs/migrate.md"
+def target_errors(new: Plan, facts: Facts) -> list[str]:
+    """Check that the move destroys nothing, and that the operator can manage the new cluster afterwards."""
     cases: Cases = (
         (
             facts.contents,
@@ -161,11 +165,26 @@ def move_error(old: Plan, new: Plan, facts: Facts) -> str:
             "cluster that was built without holdfast_config",
         ),
         (
+            not facts.keeps_token,
+            "The old cluster's key file has no valid root token, so no playbook could manage the new cluster after the move. Set "
+            "holdfast_token_file to the old cluster's token for both groups",
+        ),
+    )
+    return [message for applies, message in cases if applies]
+
+
+def key_errors(old: Plan, new: Plan, facts: Facts) -> list[str]:
+    """Check that the new cluster can open the old one's data with the keys of this run."""
+    before, after = facts.old_proofs, facts.new_proofs
+    same_seal = "Build the new cluster with the old one's seal; see Auto-unseal in docs/migrate.md"
+    cases: Cases = (
+        (
             before["seal_type"] != after["seal_type"],
             f"The old cluster has the seal {before['seal_type']}, and the new one {after['seal_type']}. {same_seal}",
         ),
         (
-            before["seal_type"] == "static" and (before["seal_key"]["status"] == "wrong" or before["seal_key_id"] != after["seal_key_id"]),
+            before["seal_type"] == after["seal_type"] == "static"
+            and (before["seal_key"]["status"] == "wrong" or before["seal_key_id"] != after["seal_key_id"]),
             f"The new cluster does not have the old one's seal key with the ID {before['seal_key_id']}. {same_seal}",
         ),
         (
@@ -174,10 +193,5 @@ def move_error(old: Plan, new: Plan, facts: Facts) -> str:
             f"The keys in {new.variables.path('holdfast_restore_shares_file')} are not proven to be those of the cluster {old.name} "
             f"({before['shares']['reason'] or 'it rejects them'}). Give its current keys",
         ),
-        (
-            not facts.keeps_token,
-            "The old cluster's key file has no valid root token, so no playbook could manage the new cluster after the move. Set "
-            "holdfast_token_file to the old cluster's token for both groups",
-        ),
     )
-    return _first(cases)
+    return [message for applies, message in cases if applies]

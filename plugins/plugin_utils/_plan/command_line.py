@@ -23,6 +23,8 @@ from ansible.parsing.splitter import parse_kv
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import LOCATION_VARIABLES
 
+# The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
+LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
 BY_MAKE = {**dict.fromkeys(("status", "grow", "snapshot"), ""), "build": "cluster", "unseal": "cluster"}
 
 
@@ -39,7 +41,7 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
     inventories.
     """
     name, space, more = words.partition(" ")
-    if os.environ.get("MAKELEVEL") and name in BY_MAKE and not more:
+    if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not more:
         return f"make {BY_MAKE[name] or name}"
     installed = "ansible_collections/holdfast/raft" in playbooks
     called = f"holdfast.raft.{name}" if installed else shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
@@ -50,6 +52,8 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
 def program(name: str) -> str:
     """Return the command for one of Ansible's programs: its name if PATH leads to this installation, or else its path."""
     beside, found = os.path.join(os.path.dirname(sys.executable), name), shutil.which(name)
+    if os.environ.get("MAKELEVEL"):  # The Makefile extends PATH, and the user's shell does not.
+        return shlex.quote(min(beside, os.path.join(".", os.path.relpath(beside)), key=len))
     return name if found and os.path.realpath(found) == os.path.realpath(beside) else shlex.quote(beside)
 
 

@@ -13,7 +13,6 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
-    CERTIFICATE_DAYS,
     Controller,
     Evidence,
     Expected,
@@ -31,7 +30,7 @@ def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
     """Return the evidence about the servers that `info` describes."""
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in earlier["members"].values() if member["url"] in nodes]
-    days = plan.variables.number("holdfast_certificate_days", 0) if plan.variables.has("holdfast_certificate_days") else CERTIFICATE_DAYS
+    days = plan.variables.number("holdfast_certificate_days", 0) if plan.variables.has("holdfast_certificate_days") else None
     controller = Controller(
         cluster_name=plan.name,
         issues_certificates=plan.paths.certificates.kept,

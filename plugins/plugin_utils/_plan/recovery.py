@@ -12,8 +12,10 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, Position
+from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 Stage = t.Literal["recover", "continue", "finished"]
+BY_HAND = '"Recover by hand" in docs/quorum-loss.md'
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,6 +37,8 @@ class Host:
     cluster_id: str = ""
     removed: bool = False
     damage: str = ""
+    unsupported: bool = False
+    initializes_itself: bool = False
     size: int = 0
     free: int = 0
     copied: bool = False
@@ -87,6 +91,7 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
     available = _available_voters(hosts, holders, survivor)
     has_quorum = 2 * len(available) > sum(survivor.membership.values())
     if earlier and (leader or (has_quorum and not despite_quorum)):
+        _check_empty_servers([host for host in wanted if host in returned or not host.members])
         return Decision("continue", earlier, returned, _absent(hosts, earlier))
     if has_quorum and not despite_quorum:
         raise Refused(
@@ -94,6 +99,8 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
             "unseal them; the playbook status shows how. If they cannot elect a leader because their addresses have changed, set "
             "holdfast_recover_despite_quorum=true"
         )
+    _check_identity(wanted, survivor)
+    _check_empty_servers([host for host in wanted if host != survivor])
     _check_old_data(wanted, survivor)
     _check_space(wanted, survivor)
     return Decision("recover", survivor, tuple(host for host in hosts if host.reached and host != survivor), _absent(hosts, survivor))
@@ -135,6 +142,8 @@ def _check_readable(wanted: t.Sequence[Host]) -> None:
             f"are lost for good to holdfast_remove, such as holdfast_remove={','.join(unreached)}"
         )
     for host in wanted:
+        if host.unsupported:
+            raise Refused(f"The log of {host.name} cannot be compared with the others: {host.damage}. Follow {BY_HAND}")
         if host.damage:
             raise Refused(
                 f"The log of {host.name} cannot be compared with the others: {host.damage}. To recover without it, add {host.name} to "
@@ -149,7 +158,7 @@ def _best(holders: t.Sequence[Host]) -> Host:
     if not holders:
         raise Refused(
             "No host that can be reached has Raft data. If a data directory has a folder before-recovery-TIME, move its content back and "
-            "run again. Otherwise build a new cluster and restore a snapshot; see docs/quorum-loss.md"
+            "run again. Otherwise restore a snapshot; see Rebuild a lost cluster in docs/backup-and-restore.md"
         )
     if len({host.cluster_id for host in holders}) > 1:
         found = ", ".join(f"{host.name} of {host.cluster_id or 'OpenBao or Vault'}" for host in holders)
@@ -165,6 +174,28 @@ def _available_voters(hosts: t.Sequence[Host], holders: t.Sequence[Host], surviv
     running = set(survivor.listening) - {host.node_id for host in hosts if host.reached}
     able = running | {host.node_id for host in holders if not host.removed}
     return [node_id for node_id, votes in survivor.membership.items() if votes and node_id in able]
+
+
+def _check_identity(wanted: t.Sequence[Host], survivor: Host) -> None:
+    """Refuse node IDs that the logs contradict. With a wrong one, the survivor would not be a member of its own cluster."""
+    advice = "Set the right one in its configuration or its unit's VAULT_RAFT_NODE_ID or, if neither has one, in holdfast_node_id"
+    if not survivor.cluster_id and survivor.node_id not in survivor.membership:  # holdfast has its own ID in its log.
+        raise Refused(
+            f"{survivor.name} seems to have the node ID {survivor.node_id}, but the members in its log are "
+            f"{', '.join(survivor.membership)}. {advice}"
+        )
+    for host in wanted:
+        if twins := [other.name for other in wanted if other.node_id == host.node_id and other != host]:
+            raise Refused(f"{host.name} seems to have the same node ID as {', '.join(twins)}: {host.node_id}. {advice}")
+
+
+def _check_empty_servers(hosts: t.Sequence[Host]) -> None:
+    """Refuse to start servers without data if they would not wait to be joined."""
+    if founding := [host.name for host in hosts if host.initializes_itself]:
+        raise Refused(
+            f"The configuration of {', '.join(founding)} has an initialize block, so that server would found a second cluster when it "
+            "starts without data. Remove the block, and run again"
+        )
 
 
 def _check_old_data(wanted: t.Sequence[Host], survivor: Host) -> None:
@@ -204,8 +235,7 @@ def table(hosts: t.Sequence[Host], decision: Decision) -> list[str]:
     for host in hosts:
         position = map(str, host.position) if host.members else "--"
         rows.append([host.name, host.node_id, *position, _action(host, decision)])
-    widths = [max(map(len, column)) for column in zip(*rows)]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
+    return aligned(rows)
 
 
 def _action(host: Host, decision: Decision) -> str:

@@ -88,6 +88,7 @@ class PlanResult(t.TypedDict, total=False):
 
     # Builds and restarts. The documentation of cluster_plan describes most of these.
     initialized: bool
+    warnings: list[str]  # Ansible shows them.
     settled: bool  # No API work is due, and no host changes.
     info: ModuleResult
     fresh: list[str]
@@ -95,6 +96,9 @@ class PlanResult(t.TypedDict, total=False):
     waiting: list[str]
     turn: RestartLock
     restart_tasks: str  # the task file that restarts one server
+    handing_over: list[str]  # the last server with the old configuration, if a server with the new one must lead first
+    undoable: list[str]  # the servers that get the new configuration before it
+    undoing: list[str]  # the same, once none of them could lead
     unsettled: list[str]
     predicted: list[str]
     asked: list[str]  # API addresses
@@ -147,13 +151,21 @@ class PlanResult(t.TypedDict, total=False):
     starting: list[str]
     recovery_warnings: list[str]
 
+    # steps/rejoin.yml, which also reads `emptied`, `leaving` and the keys for joining
+    rejoining: list[str]
+    reopened: list[str]  # These keep their data, and are restarted and unsealed.
     # migrate, which also has `everybody`, `stopping`, `starting` and the keys of restore
     old_plan: Options  # the plan for the old cluster's hosts
     old_home: str
     said: list[str]  # the lines to show
-    audit_dirs: list[str]  # the directories that the new cluster's hosts need
+    audit_devices: Options  # those that the new cluster's hosts must be able to use
+    findings: list[Options]  # the differences that the trial has found
+    refusal: str  # the reasons against the move, or empty
     keys_due: bool  # The restore has finished, and the stored keys must be replaced.
+    moving: list[str]  # the new cluster's hosts, unless the move is done or the run goes back
+    returning: list[str]  # the same hosts, if the run goes back
     moved: list[str]  # the new cluster's hosts, once it is in service
+    empty_cluster_id: str  # the new cluster's ID before the move
     fault: str  # the reason why the run went back
 
     # drill
@@ -181,3 +193,11 @@ class PlanResult(t.TypedDict, total=False):
     kept_token: bool  # The stored root token is used instead.
     replaced_token: bool
     lost_token: bool
+
+
+def kept(earlier: PlanResult) -> PlanResult:
+    """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
+    return t.cast(
+        PlanResult,
+        {name: value for name, value in earlier.items() if name in PlanResult.__annotations__ and name not in ("made", "warnings")},
+    )

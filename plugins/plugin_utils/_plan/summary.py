@@ -13,6 +13,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Finding, Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import failure_tolerance, is_healthy
+from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 Info = t.Mapping[str, t.Any]  # the result of raft_info
 COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
@@ -83,8 +84,7 @@ def table(evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
     for member in evidence.observed.view.servers:
         healthy = is_healthy(evidence, findings, member.node_id)
         cells.append([member.node_id, member.state, str(member.voter), str(healthy), versions.get(member.node_id, ""), member.api_address])
-    widths = [max(len(row[column]) for row in cells) for column in range(len(COLUMNS))]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in cells]
+    return aligned(cells)
 
 
 def problems(findings: t.Iterable[Finding]) -> list[Finding]:

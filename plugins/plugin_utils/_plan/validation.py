@@ -351,6 +351,13 @@ def check_config_is_set(plan: Plan) -> str:
     return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
 
 
+def check_export_file(plan: Plan) -> str:
+    """Refuse an export without a file."""
+    if plan.variables.path("holdfast_export_file"):
+        return ""
+    return "Name the file for the export, such as -e holdfast_export_file=config.yml"
+
+
 def check_schedule(plan: Plan) -> str:
     """Refuse a holdfast_snapshot_schedule that is invalid, or that cannot work with this storage."""
     if plan.schedule and plan.in_database:
@@ -395,6 +402,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "snapshot_schedule": (check_schedule_is_set, *SCHEDULE),
     "drill": (check_drill, check_schedule),
     "configure": (check_config, check_config_is_set),
+    "export_config": (check_export_file,),
     "grow": (*BUILD, *SCHEDULE, check_ca_is_present),
     "upgrade": (*BUILD, *SCHEDULE),
     "rotate_certificates": (

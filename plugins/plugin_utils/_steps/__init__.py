@@ -14,9 +14,11 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     build,
     clean,
     drill,
+    failure,
     migrate,
     recover_quorum,
     rekey,
+    restarts,
     restore,
     show,
     shrink,
@@ -26,6 +28,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
 Step = t.Callable[[Plan, RunModule, PlanResult], t.Mapping[str, t.Any]]
 STEPS: dict[tuple[str, str], Step] = {
     **{(playbook, "plan"): build.build for playbook in ("build", "grow", "rotate_certificates")},
+    **{(playbook, "verify"): restarts.undo for playbook in ("build", "grow", "rotate_certificates", "rolling_restart")},
+    ("unseal", "end"): show.unsealed,
     ("build", "end"): build.key_holder_steps,
     ("rolling_restart", "plan"): build.rolling_restart,
     ("upgrade", "plan"): build.upgrade,
@@ -38,6 +42,7 @@ STEPS: dict[tuple[str, str], Step] = {
     ("snapshot", "plan"): snapshot.snapshot,
     ("snapshot", "end"): snapshot.outcome,
     ("restore", "plan"): restore.restore,
+    ("restore", "verify"): restore.repair,
     ("restore", "end"): restore.outcome,
     ("migrate", "read"): migrate.both_clusters,
     ("migrate", "verify"): migrate.restored,
@@ -51,9 +56,11 @@ STEPS: dict[tuple[str, str], Step] = {
     ("recover_quorum", "read"): recover_quorum.all_hosts,
     ("recover_quorum", "plan"): recover_quorum.recover,
     ("recover_quorum", "verify"): recover_quorum.verify,
+    ("recover_quorum", "end"): recover_quorum.confirm,
 }
+SHARED: dict[str, Step] = {"show": show.show, "rescue": failure.hosts, "fail": failure.fail}
 
 
 def step(playbook: str, name: str) -> Step | None:
-    """Return the function for a playbook's step, or None if it has none. All playbooks share the step `show`."""
-    return show.show if name == "show" else STEPS.get((playbook, name))
+    """Return the function for a playbook's step, or None if it has none."""
+    return SHARED.get(name) or STEPS.get((playbook, name))

@@ -17,11 +17,12 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restarts
 
 # Variables of the holdfast_pki role that the playbooks also read.
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 
-PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh")  # copied into the plan
+PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh", "warnings")  # copied into the plan
 
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -29,17 +30,20 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     pki = _pki(plan) if plan.paths.certificates.kept else {}
     restart = plan.variables.flag("holdfast_restart", True)
     more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.variables.value("holdfast_audit"))}
-    found = run_module("raft_preflight", **_options(plan), hosts=_survey(plan), **more)
+    hosts = [{**host, "new_defaults": bool(_seen(plan, host["host"]).get("new_defaults"))} for host in _survey(plan)]
+    found = run_module("raft_preflight", **_options(plan), hosts=hosts, **more)
     if plan.playbook == "grow" and not found["initialized"]:
         raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
     seal_key_due = _seal_key_due(plan, found)
     # These restart immediately, because the new configuration may have the seal key that they lack.
     stuck = [] if plan.leave_sealed else found["stuck"]
     installing = [host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)]
+    restarting = [host for host in found["restarting"] if host not in stuck]
     return {
         **_restart_entries(plan, found),
+        **restarts.hand_over(plan, restarting),
         "fresh": [*found["fresh"], *stuck],
-        "restarting": [host for host in found["restarting"] if host not in stuck],
+        "restarting": restarting,
         **_membership(plan, found),
         "installing": installing,
         "settled": found["settled"] and not installing,  # Otherwise the summary would show the servers as they were before the run.
@@ -52,9 +56,14 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     }
 
 
+def _seen(plan: Plan, host: str) -> ModuleResult:
+    """Return the result of inspecting a host, or nothing."""
+    return plan.hostvars[host].get("_holdfast_node_seen") or {}
+
+
 def _is_up_to_date(plan: Plan, host: str) -> bool:
     """Return whether the inspection found the host's server running, with nothing to change."""
-    seen = plan.hostvars[host].get("_holdfast_node_seen") or {}
+    seen = _seen(plan, host)
     return bool(seen.get("running")) and not (seen.get("planned") or seen.get("restart"))
 
 
@@ -126,7 +135,8 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     if found["joining"]:
         way = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(found['joining'])}: not members yet. Nothing was restarted; {way} first.")
-    return {**_restart_entries(plan, found), "restart_tasks": "restart_service" if service else "restart"}
+    hand_over = restarts.hand_over(plan, found["restarting"] if installs else [])
+    return {**_restart_entries(plan, found), **hand_over, "restart_tasks": "restart_service" if service else "restart"}
 
 
 def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -172,7 +182,7 @@ def _options(plan: Plan) -> Options:
 
 def _servers(plan: Plan) -> list[str]:
     """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
-    seen = [(plan.hostvars[host].get("_holdfast_node_seen") or {}).get("server") for host in plan.play_hosts]
+    seen = [_seen(plan, host).get("server") for host in plan.play_hosts]
     return sorted(set(filter(None, seen)))
 
 
@@ -256,7 +266,7 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
     first = next((member.url for member in here.values() if member.url in asked), "") if works else ""
     reads = found["token"] or not found["initialized"]
     # In check mode, a server that is not running yet cannot be contacted.
-    predicted = [host for host in here if plan.check_mode and not (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("running")]
+    predicted = [host for host in here if plan.check_mode and not _seen(plan, host).get("running")]
     left = {*found["unsealing"], *found["joining"]} if plan.leave_sealed else set()  # The key holders unseal these later.
     joining = [
         host

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The plan for a migration. The steps that change the clusters are in _migration/steps.py."""
+"""The plan for a migration. The steps that change the clusters are in migrate_stages.py."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ def both_clusters(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> P
     return {"old_plan": dict(old.described()), "old_home": old.paths.home, "everybody": [*plan.wanted, *old.wanted]}
 
 
-def restored(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def restored(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Find the token that the new cluster accepts after the move, as the playbook restore does."""
     found = restore.restore(as_restore(plan, old_plan(plan)), run_module, {})
     if not found["has_token"]:
         raise RaftError(
             f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set holdfast_token_file"
         )
-    return found
+    return {**found, "empty_cluster_id": earlier.get("empty_cluster_id", "")}

@@ -18,12 +18,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import recovery
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, ModuleResult, PlanResult, kept
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build
 
 FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
 CLUSTER_PORT = 8201
 STATUS_TIMEOUT_S = 5
+REPORTED = ("cluster_id", "removed", "damage", "unsupported", "initializes_itself", "size", "free", "recovery", "peers_pending")
 # The requests that find a leader carry no secret. They accept any certificate, because the addresses may have changed.
 ANONYMOUS: dict[str, t.Any] = {"ca_cert": "", "validate_certs": False, "token": "", "token_file": "", "token_command": []}
 
@@ -41,11 +42,11 @@ def recover(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         except Refused as exc:
             raise RaftError(f"{exc}. Nothing was changed") from None
     if earlier["stage"] != "recover" or plan.check_mode:
-        return _kept(earlier)
+        return kept(earlier)
     try:
         hosts = _hosts(plan)
         # The first call has already checked that there is no quorum.
-        return {**_kept(earlier), **_work(plan, hosts, recovery.decide(hosts, "", despite_quorum=True))}
+        return {**kept(earlier), **_work(plan, hosts, recovery.decide(hosts, "", despite_quorum=True))}
     except Refused as exc:
         raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from None
 
@@ -53,19 +54,19 @@ def recover(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
 def verify(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Wait for a leader, and compare its membership with the plan. Raise RaftError if they differ or the key holders are needed."""
     members = {host: earlier["members"][host] for host in earlier["starting"]}
-    ids = {host: _report(plan, host)["node_id"] or member["node_id"] for host, member in members.items()}
     urls, survivor = earlier["asked"], earlier["survivor"]
-    if earlier["leave_sealed"]:
-        nodes = run_module("raft_info", url=urls, probe=False)["nodes"]
-        if sealed := [host for host, node in zip(members, nodes) if node["initialized"] and node["sealed"]]:
-            raise RaftError(
-                f"The recovery is waiting for the key holders to unseal {', '.join(sealed)}. Each of them runs the playbook "
-                f"holdfast.raft.unseal with --limit {','.join(sealed)}, holdfast_partial=true and their key in holdfast_shares_file. "
-                "Then run this playbook again"
-            )
+    nodes = dict(zip(members, run_module("raft_info", url=urls, probe=False, token="", token_file="", token_command=[])["nodes"]))
+    _check_one_cluster(nodes, earlier["host_of"][survivor["node_id"]])
+    if earlier["leave_sealed"] and (sealed := [host for host, node in nodes.items() if node["initialized"] and node["sealed"]]):
+        raise RaftError(
+            f"The recovery is waiting for the key holders to unseal {', '.join(sealed)}. Each of them runs the playbook "
+            f"holdfast.raft.unseal with --limit {','.join(sealed)}, holdfast_partial=true and their key in holdfast_shares_file. "
+            "Then run this playbook again"
+        )
     run_module("raft_peer", url=urls, node_ids=[survivor["node_id"]], wait_timeout=plan.variables.number("holdfast_wait_timeout", 120))
     info = run_module("raft_info", url=urls, probe=False)
     found = {member["node_id"]: member["address"] for member in info["members"]}
+    ids = {host: _current_id(plan, member, found) for host, member in members.items()}
     moved = earlier["stage"] == "recover" and endpoint(found.get(survivor["node_id"], "")) != endpoint(survivor["address"])
     if moved or not found or set(found) - set(ids.values()):
         listed = ", ".join(f"{node_id} at {address}" for node_id, address in found.items()) or info["membership_error"]
@@ -75,12 +76,44 @@ def verify(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
         )
     # The survivor stays a voter. A server that the key holders must unseal cannot vote before the next run.
     voting = [host for host, member in members.items() if not member["non_voter"] and (ids[host] in found or not earlier["leave_sealed"])]
-    return {**_kept(earlier), **plan.named(ids), "first": info["leader"], "voters": [ids[host] for host in voting]}
+    return {**kept(earlier), **plan.named(ids), "first": info["leader"], "voters": [ids[host] for host in voting]}
 
 
-def _kept(earlier: PlanResult) -> PlanResult:
-    """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
-    return t.cast(PlanResult, {name: value for name, value in earlier.items() if name in PlanResult.__annotations__ and name != "made"})
+def confirm(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
+    verified = verify(plan, run_module, earlier)
+    info = run_module("raft_info", url=earlier["asked"], probe=False)
+    found = {member["node_id"]: member["address"] for member in info["members"]}
+    if outside := [verified["host_of"][node_id] for node_id in verified["voters"] if node_id not in found]:
+        raise RaftError(f"{', '.join(outside)} has not joined the recovered cluster. Run the playbook status for the cause")
+    reports = [_report(plan, host) for host in earlier["starting"]]
+    # A server that has just joined may not have the newest membership in its log yet, so a host may not have tried every address.
+    tried = {peer["node_id"] for report in reports for peer in report["members"] if found.get(peer["node_id"]) == peer["address"]}
+    if silent := sorted(tried.intersection(verified["voters"]).difference(*(report["answering"] for report in reports))):
+        addresses = ", ".join(f"{node_id} at {found[node_id]}" for node_id in silent)
+        raise RaftError(
+            f"The cluster has a leader, but no host can connect to the member {addresses}, so no server could join or follow it. Open "
+            "that port, and run this playbook again. If the address is wrong, stop the servers, correct cluster_addr and "
+            "holdfast_node_cluster_addr, and run it with holdfast_recover_despite_quorum=true"
+        )
+    return {}
+
+
+def _check_one_cluster(nodes: t.Mapping[str, ModuleResult], survivor: str) -> None:
+    """Raise RaftError if a server that started empty has founded or joined another cluster than that of the host `survivor`."""
+    own = nodes[survivor]["cluster_id"]
+    if others := [host for host, node in nodes.items() if own and node["cluster_id"] not in ("", own)]:
+        raise RaftError(
+            f"The server on {', '.join(others)} belongs to another cluster than {survivor}. It has initialized itself, or has joined the "
+            "wrong one. Stop it, correct its configuration, move its data away, and run this playbook again"
+        )
+
+
+def _current_id(plan: Plan, member: MemberEntry, addresses: t.Mapping[str, str]) -> str:
+    """Return a running server's node ID. One that was wiped may have generated a new ID, and joined under it by itself."""
+    report = _report(plan, member["host"])
+    address = endpoint(report["cluster_addr"] or member["cluster_addr"], CLUSTER_PORT)
+    return str(report["node_id"] or next((name for name in addresses if endpoint(addresses[name]) == address), member["node_id"]))
 
 
 def _everybody(plan: Plan) -> list[str]:
@@ -145,7 +178,7 @@ def _hosts(plan: Plan) -> list[recovery.Host]:
                 old_position=Position(*report["old_position"]),
                 copied=bool(report["copy"]),
                 listening=tuple(report.get("listening", ())),
-                **{name: report[name] for name in ("cluster_id", "removed", "damage", "size", "free", "recovery", "peers_pending")},
+                **{name: report[name] for name in REPORTED},
             )
         )
     return hosts
@@ -198,8 +231,6 @@ def _check_survivor(plan: Plan, decision: recovery.Decision) -> None:
     if decision.stage == "recover" and (too_old or not values["_hf_data"]["recoverable"]):
         way = f"Install a newer one on {host.name}" if plan.service else "Leave out holdfast_node_archive, or name a newer archive"
         raise Refused(f"holdfast can recover from quorum loss since version 0.3, which also reads the data of older versions. {way}")
-    if not host.cluster_id and host.node_id not in host.membership and not _report(plan, host.name)["node_id"]:
-        raise Refused(f"The node ID of {host.name} is unknown. Set holdfast_node_id for it to one of {', '.join(host.membership)}")
     seal = seen.get("seal") or {}
     if seal.get("wanted") is not None and (old := blocks.enabled(seal["configured"])) != (new := blocks.enabled(seal["wanted"])):
         raise Refused(f"{host.name} has the seal {old}, and holdfast_seal asks for {new}. Recover the cluster before you change its seal")
@@ -230,7 +261,7 @@ def _work(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decis
         **plan.named({host.name: host.node_id for host in hosts}),
         "stage": decision.stage,
         "survivor": {"node_id": survivor.node_id, "address": _address(plan, survivor), "absent": list(decision.absent)},
-        "survivors": [finished] if decision.stage == "finished" else [*recovery.table(hosts, decision), *warnings],
+        "survivors": [finished] if decision.stage == "finished" else [*recovery.table(hosts, decision), *warnings * plan.check_mode],
         "stopping": [*recovering, *emptied],
         "recovering": recovering,
         "emptied": emptied,

@@ -10,10 +10,12 @@ import os
 import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice import LATEST
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import failure
 
 
 def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
@@ -99,6 +101,52 @@ def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleRe
         "old_keys_file": f"{plan.paths.old_keys}/{stem}.keys.json",
         "retired_keys": bool(result.get("retired_keys")) and not plan.check_mode,
         "unused_database": plan.in_database and result.get("unsealed") == [] and not plan.check_mode,
+    }
+
+
+def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the repair of the followers that the restore in `result` has left behind. Raise RaftError if the operator has to do it."""
+    hosts = {member.url: host for host, member in plan.members.items()}
+    reopened, emptied = ([hosts.get(url, "") for url in plan.result.get(name, ())] for name in ("restart", "rejoin"))
+    reports = {host: plan.hostvars[host].get("_hf_host") or {} for host in plan.play_hosts}
+    usable = [host for host, report in reports.items() if report.get("pid") and report.get("has_data")]
+    fault = f"{plan.result['msg']}. The snapshot's keys are valid, and are now stored as the cluster's"
+    if not reopened and not emptied:
+        raise RaftError(failure.with_logs(plan, fault, plan.play_hosts))
+    if not set(reopened + emptied) <= set(usable):
+        raise RaftError(f"{fault}. The playbook does this by itself if it can log in to those hosts, and finds their servers")
+    found, ids = restore(plan, run_module, earlier), node_ids(plan, "_hf_host")
+    others = [url for url in found["api"]["url"] if hosts[url] not in emptied]
+    return {
+        **found,
+        **rejoin(plan, ids, emptied, plan.result["leader"], found["api"]),
+        "api": {**found["api"], "url": others},
+        "rejoining": reopened + emptied,
+        "reopened": reopened,
+        "leaving": [ids[host] for host in emptied],
+        "has_token": earlier["has_token"],  # The last plan compares the tokens with those before the restore.
+        "own_token": earlier["own_token"],
+    }
+
+
+def node_ids(plan: Plan, variable: str) -> dict[str, str]:
+    """Return the node ID of each host's server, from the result in `variable` or else from the inventory."""
+    return {host: (plan.hostvars[host].get(variable) or {}).get("node_id") or member.node_id for host, member in plan.members.items()}
+
+
+def rejoin(plan: Plan, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> PlanResult:
+    """Return the entries with which steps/rejoin.yml empties `hosts`, and lets them join the server at the address `leader`."""
+    return {
+        **plan.named(ids),
+        "api": api,
+        "rejoining": hosts,
+        "emptied": hosts,
+        "reopened": [],
+        "leaving": [],
+        "joining": hosts,
+        "first": leader,
+        "join_keys": {name: api[name] for name in ("shares_file", "shares_command")},
+        "voters": [ids[host] for host in hosts if not plan.members[host].non_voter],
     }
 
 

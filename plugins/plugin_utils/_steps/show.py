@@ -12,14 +12,16 @@ import functools
 import glob
 import os
 import shutil
+import time
 import typing as t
 
 from ansible import constants
 from ansible.errors import AnsibleError
 
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.availability import outage
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, is_vault_encrypted
@@ -38,6 +40,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 BUILDS = ("build", "grow", "rotate_certificates")
 REMOVING = ("shrink", "recover_quorum")  # The shell file may name a host that has left.
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
+POLL_INTERVAL_S = 0.5
+NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
 PROVING = ("build", "grow", "rekey", "restore", "migrate")  # The playbook upgrade runs build.
 
 
@@ -66,7 +70,7 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
-    info = earlier["info"] if earlier.get("settled") else _read(plan, run_module, read_metrics=False)
+    info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier, read_metrics=False)
     writes_shell = plan.playbook in BUILDS or (plan.playbook in REMOVING and os.path.isfile(plan.paths.environment))
     evidence, commands = gather(plan, info, earlier), _commands(plan, earlier)
     product = KINDS.get(evidence.product, HOLDFAST)
@@ -76,6 +80,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     unchecked = []
     if plan.playbook == "status":
         unchecked = [*info["not_checked"], *unread_snapshots(evidence), *earlier.get("unproven_keys", ()), *uninspected(plan)]
+        keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
     run = dataclasses.replace(run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program)
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)
@@ -92,6 +97,25 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
         "shell_file": plan.paths.environment,
         **({"ansible_stats": _workflow_stats(info)} if info["initialized"] else {}),
     }
+
+
+def unsealed(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Wait for an active server, if a quorum is unsealed. No token is sent, because a key holder has none."""
+    _serving(plan, run_module, earlier, probe=False, status_timeout=STATUS_TIMEOUT_S, **NO_TOKEN)
+    return {}
+
+
+def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult, **options: t.Any) -> ModuleResult:
+    """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers. Raise RaftError if it never does."""
+    deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
+    while True:
+        info = _read(plan, run_module, **options)
+        cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
+        if not cause:
+            return info
+        if time.monotonic() > deadline:
+            raise RaftError(f"timed out waiting for {plan.name} to serve requests: {cause}. Run the playbook status for the remedy")
+        time.sleep(POLL_INTERVAL_S)
 
 
 def _commands(plan: Plan, earlier: PlanResult) -> Shell:
@@ -153,7 +177,7 @@ def _read(plan: Plan, run_module: RunModule, **options: t.Any) -> ModuleResult:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if plan.paths.certificates.known:
         return run_module("raft_info", **options)
-    return run_module("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[], **options)
+    return run_module("raft_info", ca_cert="", validate_certs=False, **{**options, **NO_TOKEN})
 
 
 def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:

@@ -10,7 +10,7 @@ import os
 import re
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import ID_LENGTH, TIME_FORMAT
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CLOCK_TOLERANCE_S, ID_LENGTH, TIME_FORMAT
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, Retention
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
@@ -54,4 +54,6 @@ def _surplus(retention: Retention) -> list[str]:
     directory, begin = os.path.split(stem)  # The cluster's name may contain a slash.
     ours = re.compile(rf"{re.escape(begin)}-\d{{8}}T\d{{6}}Z\.{ending}")
     found = sorted(name for name in os.listdir(directory) if ours.fullmatch(name)) if os.path.isdir(directory) else []
+    latest = f"{begin}-{time.strftime(TIME_FORMAT, time.gmtime(time.time() + CLOCK_TOLERANCE_S))}"
+    found = [name for name in found if name < latest]  # A name from the future would displace the snapshot that was just saved.
     return [f"{directory}/{name}" for name in found[:-keep]] if keep > 0 else []

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-- name: Ensure that the node's state is {{ holdfast_node_state }}
+- name: "{{ _holdfast_node_work[holdfast_node_state] | default('Install, configure and start the server') }}"
   holdfast.raft.holdfast_node:
     state: "{{ holdfast_node_state | default(omit, true) }}"
     restart: "{{ holdfast_node_restart }}"

@@ -5,8 +5,7 @@ argument_specs:
   main:
     short_description: Manage the CA and the API certificates of a cluster in one directory
     description:
-      - Creates and renews a CA, a certificate for each server, and client certificates. C(holdfast.raft.raft_certificate)
-        does the same for a single certificate.
+      - Creates and renews a CA, a certificate for each server, and client certificates.
       - Intended to run on the controller. The cluster port has a separate CA, which the servers manage themselves.
     author:
       - The holdfast developers

@@ -30,7 +30,7 @@ steps:
   - snapshots: 1
     kept: 2
   - play: status
-  # The steps of "Rebuild a lost cluster" in docs/scheduled-snapshots.md.
+  # The steps of "Rebuild a lost cluster" in docs/backup-and-restore.md.
   - lose: vault1
   - lose: vault2
   - lose: vault3

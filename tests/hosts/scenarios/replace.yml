@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 about: a host is lost for good and replaced under its name, while a change of the configuration waits for all
+ci: true
 outage: 1
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}

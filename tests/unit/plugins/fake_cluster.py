@@ -84,6 +84,7 @@ class FakeCluster:
         self.silent_readings = 0  # The remaining number of 404 responses from autopilot/state.
         self.transferable = True
         self.format = 1  # The data format that holdfast writes.
+        self.widened: list[dict[str, t.Any]] = []  # The policies that gain rights with the next format.
         self.authorities = [{"sha256": "0" * 64, "not_before": "2026-01-01T00:00:00Z"}]  # The cluster port's CAs.
         self.policies: dict[str, str] = {}
         self.capabilities = ["root"]  # The response of sys/capabilities-self for every path.
@@ -363,7 +364,8 @@ class FakeNode:
             return 204, None
         if path == f"{RAFT}/upgrade" and cluster.holdfast:
             cluster.format = 2 if update else cluster.format
-            return 200, {"data": {"format": cluster.format, "next_format": 2, "servers": dict.fromkeys(cluster.members, 2)}}
+            formats = {"format": cluster.format, "next_format": 2, "servers": dict.fromkeys(cluster.members, 2)}
+            return 200, {"data": {**formats, **({"policies": cluster.widened} if cluster.widened else {})}}
         if path == f"{RAFT}/tls" and cluster.holdfast:
             return self._authorities(update)
         if path in (f"{RAFT}/remove-peer", f"{RAFT}/promote", f"{RAFT}/demote"):

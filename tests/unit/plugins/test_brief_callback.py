@@ -19,6 +19,11 @@ PLAYBOOK = """
   gather_facts: false
   tasks:
     - {name: Say, debug: {msg: "{{ item }}"}, loop: ["hello {{ inventory_hostname }}"]}
+- name: Idle
+  hosts: all
+  gather_facts: false
+  tasks:
+    - {name: Skip, debug: {msg: never}, when: false}
 - name: Together
   hosts: all
   gather_facts: false
@@ -39,7 +44,8 @@ PLAYBOOK = """
     - block:
         - {name: Break, fail: {msg: the disk is full}, loop: [1, 2]}
       rescue:
-        - {name: Repeat, fail: {msg: the disk is full}}
+        - {name: Repeat, fail: {msg: the disk is full}, when: inventory_hostname == 'a'}
+        - {name: Explain, fail: {msg: the disk is full. The log says why}}
 """
 WARNER = """from ansible.module_utils.basic import AnsibleModule
 module = AnsibleModule({})
@@ -62,7 +68,7 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
         "ANSIBLE_PYTHON_INTERPRETER": sys.executable,
         "ANSIBLE_STDOUT_CALLBACK": "holdfast.raft.brief",
         "HOLDFAST_PROGRESS_SECONDS": "0.3",
-        "PYTHONUNBUFFERED": "1",
+        "PYTHONUNBUFFERED": "",
     }
     command = [pathlib.Path(sys.executable).parent / "ansible-playbook", "-i", "a,b,c,d", "-c", "local", "--diff", "play.yml"]
     with (place / "output").open("w") as stream:
@@ -100,3 +106,11 @@ def test_a_long_task_shows_progress(output: str) -> None:
 @pytest.mark.parametrize("text", ["harmless", "planted", "One or more items failed", "Wait for the progress line: failed"])
 def test_ignored_errors_and_hidden_values_do_not_appear(output: str, text: str) -> None:
     assert text not in output, output
+
+
+def test_a_play_without_work_is_not_named(output: str) -> None:
+    assert "- Idle" not in output
+
+
+def test_a_later_error_shows_only_what_it_adds(output: str) -> None:
+    assert "Explain: failed\nThe log says why\n" in output

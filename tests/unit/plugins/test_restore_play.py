@@ -172,7 +172,7 @@ def test_decommission_proceeds_when_the_keys_are_available(here: Controller) -> 
     """The test uses check mode, so nothing is removed."""
     saved = here.saved(here.cluster, "last.snap")
     status, text = here.play("decommission", "--check", holdfast_confirm="holdfast", holdfast_snapshot_file=saved)
-    assert "Ensure that the node's state is absent" in text
+    assert "Remove the server" in text
     assert status == 0, text
 
 

@@ -7,6 +7,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice import choose, is_valid
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 
 NOW = 1_800_000_000
@@ -60,3 +61,9 @@ def test_refusals_list_what_is_stored(names: list[str], wanted: str, running: st
 @pytest.mark.parametrize("wanted", ["newest", "abc", "yesterday.snap", f"../{A1}", f"{A1}.sha256"])
 def test_other_words_are_invalid(wanted: str) -> None:
     assert not is_valid(wanted)
+
+
+def test_an_empty_cluster_that_a_migration_has_replaced_is_chosen_only_by_its_id() -> None:
+    files = [*stored(A1, A2, B1), "prod-bbbbbbbb.replaced"]
+    assert [choose(files, "prod", wanted, NOW).file for wanted in ("latest", B)] == [A2, B1]
+    assert Selection.of(dict.fromkeys(files, 1), "there", "prod", "", "", NOW).warnings == []

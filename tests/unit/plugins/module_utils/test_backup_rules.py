@@ -96,9 +96,30 @@ def test_only_complete_snapshots_of_the_name_and_of_the_past_count() -> None:
         (0, Record(), job.Request(NOW, snapshot=True), False),
         (60, Record(), job.Request(NOW, snapshot=False), False),
         (60, Record(begun=NOW - 30, error="the upload failed"), None, True),
+        (60, Record(begun=NOW - 30), None, False),
         (60, Record(begun=NOW - 60, error="the list failed"), None, False),
         (60, Record(begun=NOW + 9999, error="from a wrong clock"), None, False),
     ],
 )
 def test_when_a_snapshot_is_due(age: int, known: Record, asked: job.Request | None, due: bool) -> None:
     assert job.is_due(Schedule("/a"), NOW - age, known, asked, NOW) is due
+
+
+CUT, OLDER = "prod-aaaaaaaa-20260101T120000Z.snap", "prod-bbbbbbbb-20250101T000000Z.snap"
+
+
+@pytest.mark.parametrize(
+    ("file", "own", "is_left_over"),
+    [
+        (CUT, CUT, True),
+        (f"{CUT}.1a2b3c4d.partial", CUT, True),
+        (f"{CUT}.sha256.1a2b3c4d.partial", CUT, True),
+        (f"{CUT}.1a2b3c4d.partial", "", False),  # Another host may still be uploading it.
+        (f"{OLDER}.1a2b3c4d.partial", "", True),
+        (OLDER, CUT, False),
+        (f"other-{OLDER}.1a2b3c4d.partial", CUT, False),
+    ],
+)
+def test_what_a_cut_upload_has_left(file, own, is_left_over):
+    assert names.leftovers([file], "prod", own, before=1767225600) == [file] * is_left_over
+    assert names.leftovers([CUT, f"{CUT}.sha256"], "prod", CUT, before=2e9) == []

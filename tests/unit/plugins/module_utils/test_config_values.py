@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, pruning, values
+from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, passwords, pruning, values
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 
@@ -112,3 +112,21 @@ def test_invalid_entries_are_refused_without_their_values(given: object, message
 def test_some_paths_are_never_pruned(path: str) -> None:
     with pytest.raises(RaftError, match="cannot be pruned"):
         pruning.parse([path])
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("postgresql://u:S3c/r@t@db/a", "postgresql://u:*@db/a"),
+        ("root:S3cret@tcp(db:3306)/", "root:*@tcp(db:3306)/"),
+        ("host=db password='S3 cret' user=u", "host=db password=* user=u"),
+        ("postgresql://db/a?password=S3cret&user=u", "postgresql://db/a?password=*&user=u"),
+        *(
+            (text, text)
+            for text in ("postgresql://{{username}}:{{password}}@db/a", "http://a:80/b@c", "password={{password}}", "ann@b.example")
+        ),
+        ("host=a%20password=secret", "host=a%20password=*"),
+    ],
+)
+def test_a_password_in_a_connection_string_is_hidden(text: str, shown: str) -> None:
+    assert passwords.replaced(text, "*") == shown

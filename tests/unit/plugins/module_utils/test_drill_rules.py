@@ -61,6 +61,10 @@ def test_a_dead_cluster_is_not_guessed() -> None:
         selected(running="")
 
 
+def test_a_dead_clusters_only_snapshot_is_taken() -> None:
+    assert Selection.of({LOST.file: 1, LOST.file + CHECKSUM: 1}, "/store", "a", "", "", NOW).name == LOST
+
+
 def test_only_the_newest_snapshot_can_be_overdue() -> None:
     selected(LOST.cluster_id).check_schedule(450, LOST.time, NOW)
     selected(LOST.file).check_schedule(449, LOST.time, NOW)
@@ -84,7 +88,7 @@ def test_the_seal_key_of_the_snapshot_comes_first(key_id: str, keys: list[tuple[
 
 
 def contents(hashes: dict[str, bytes], *policies: str) -> Contents:
-    return Contents({"mounts": set(), "auth_methods": set(), "policies": set(policies)}, hashes=hashes, expiring={"b"})
+    return Contents({"mounts": set(), "auth_methods": set(), "policies": set(policies)}, hashes=hashes, expiring={"b": 1.0})
 
 
 @pytest.mark.parametrize(

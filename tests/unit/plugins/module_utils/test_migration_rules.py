@@ -46,10 +46,17 @@ def left(name: str, accepted: bool = True) -> dict[str, t.Any]:
         (USER, None, {"log_in_again": [{"name": USER.name}]}, True),
         (USER, USER, {"log_in_again": [{"name": USER.name}]}, False),
         (SECRET, None, left("k/"), False),
+        (SECRET, None, left("k"), False),
+        (SECRET, None, left("kv/"), True),
+        (Item("quota", "sys/quotas/rate-limit/a", {}), None, {}, True),
+        (Item("audit device", "sys/audit/file/", {}), None, {}, False),
+        (None, Item("mount", "agent-registry/", {}), {}, False),
+        (USER._replace(owner="mfa"), None, left("mfa"), True),
         (SECRET, SECRET._replace(fields={"value of version 1": "2"}), {}, False),
         (SECRET._replace(expires={"value of version 1": NOW - 1}), SECRET._replace(fields={}), {}, True),
         (SECRET._replace(expires={"value of version 1": NOW + 60}), SECRET._replace(fields={}), {}, False),
-        (USER._replace(fields={"alias_metadata": "1"}), USER, {}, True),
+        (USER._replace(fields={"alias_metadata": "1"}), USER, {}, False),
+        (USER._replace(fields={"alias_metadata": "1"}), USER, {"accepted": [f"{USER.name}:alias_metadata"]}, True),
         (USER._replace(fields={"token_bound_cidrs": "1"}), USER, {}, False),
         (Item("policy", "sys/policies/acl/default", {"text": "1"}), None, {"replaced_policies": ["default"]}, False),
     ],
@@ -76,8 +83,14 @@ def test_settings_are_compared_by_meaning(old: object, new: object, equal: bool)
     assert record.same(*(HASHER.settings("name", {"field": value}).get("field") for value in (old, new))) == equal
 
 
+def test_a_field_is_ignored_only_between_different_products() -> None:
+    before, after = (Inventory("openbao", "", items=[item]) for item in (USER._replace(fields={"alias_metadata": "1"}), USER))
+    assert len(Comparison(before, after, Expected(), NOW).differences) == 1
+
+
 def test_policies_are_scanned() -> None:
     assert sample_paths('path "a/+/b*" {}\n# path "c" {}\npath "d/{{identity.entity.id}}" {}') == ["a/x/bx"]
+    assert sample_paths('path "sys/seal" {} path "sys/Mounts" {} path "kv/Web/" {}') == ["kv/Web/", "sys/seal"]
     assert sample_paths('{"path": {"a/*": {"capabilities": ["read"]}}}') == ["a/x"]
     policy = 'path "subscribe" { /* subscribe_event_types = []\n*/ capabilities = ["read",\n"subscribe"]\nsubscribe_event_types = ["*"] }'
     assert unknown_to_openbao(policy) == [(3, "subscribe"), (4, "subscribe_event_types")]

@@ -190,6 +190,18 @@ def test_ansible_can_render_the_diff(lab: Lab, cluster: FakeCluster) -> None:
     assert '"sealed": {' in CallbackBase()._get_diff(done["diff"])
 
 
+def test_an_upgrade_waits_for_consent_to_each_policy_that_could_grant_others(lab: Lab, cluster: FakeCluster) -> None:
+    rules = [{"path": "*", "summary": "update on identity/entity"}]
+    cluster.holdfast = True
+    cluster.widened = [{"name": name, "can_grant_policies": name != "reader", "rules": rules} for name in ("a", "b", "reader")]
+    done = run_module(raft_upgrade.main, {**lab.params(cluster), "accept_policies": ["A"]})
+    assert (done["changed"], done["waiting_for"], cluster.format) == (False, ["b"], 1)
+    assert done["report"][1] == "  the rule for * allows update on identity/entity"
+    assert done["report"][-1].endswith("holdfast_accept_policies=a,b")
+    done = run_module(raft_upgrade.main, {**lab.params(cluster), "accept_policies": ["a", "b"]})
+    assert (done["changed"], done["waiting_for"], cluster.format) == (True, [], 2)
+
+
 def test_an_upgrade_is_finished_once(lab: Lab, cluster: FakeCluster) -> None:
     wish = lab.params(cluster)
     assert run_module(raft_upgrade.main, wish) == {"changed": False, "format": 0, "servers": {}}, "OpenBao has no such step"

@@ -13,7 +13,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._api import client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import info as raft_info_module
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info_module
 from ansible_collections.holdfast.raft.plugins.modules import acl_policy, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT, Lab, Member

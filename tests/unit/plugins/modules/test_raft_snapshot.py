@@ -13,7 +13,9 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
@@ -238,6 +240,66 @@ def test_a_server_that_seals_a_second_time_is_unsealed_again(
     run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares))
     assert not pending
     assert [node.sealed for node in lab.nodes.values()] == [False] * 4
+
+
+def reporting(monkeypatch: pytest.MonkeyPatch, change: t.Callable[[Node], Node]) -> None:
+    """Make the fake servers Vault, and let `change` alter the status that a restore reads."""
+    finish, read = transfer.Restore.finish, transfer.try_node
+
+    def finish_as_vault(job: transfer.Restore, leader: transfer.Client) -> list[Node]:
+        job.holdfast, job.before = False, [dataclasses.replace(node, product=VAULT.name) for node in job.before]
+        monkeypatch.setattr(transfer, "try_node", lambda client: change(read(client)))
+        monkeypatch.setattr(transfer, "read_nodes", lambda urls, settings: [change(read(transfer.Client(url, settings))) for url in urls])
+        return finish(job, leader)
+
+    monkeypatch.setattr(transfer.Restore, "finish", finish_as_vault)
+
+
+@pytest.mark.parametrize(
+    ("has_snapshot", "key", "advice"), [(True, "restart", "restart the server"), (False, "rejoin", "let it join again")]
+)
+def test_a_follower_that_the_restore_has_not_reached_is_named(lab, cluster, foreign, path, monkeypatch, has_snapshot, key, advice):
+    slow, own = lab.nodes["n2"].url, cluster.cluster_id
+
+    def change(node: Node) -> Node:
+        is_behind = node.url == slow and cluster.cluster_id != own
+        return dataclasses.replace(node, sealed=False, cluster_id="" if has_snapshot else own) if is_behind else node
+
+    reporting(monkeypatch, change)
+    monkeypatch.setattr(transfer.stalls, "FOLLOWER_WAIT_S", 0.1)
+    with pytest.raises(ModuleFailed, match=f"is restored, but {slow} .*{advice}") as caught:
+        run(lab.params(cluster, path=str(path), state="restored", force=True, take_over=True, shares=foreign.shares))
+    assert (caught.value.result["opened"], caught.value.result[key]) == (True, [slow])
+    assert [lab.nodes[name].sealed for name in ("n1", "n3")] == [False, False]
+
+
+@pytest.mark.parametrize("is_restored", [True, False])
+def test_a_timeout_with_auto_unseal_says_whose_recovery_keys_are_valid(lab, cluster, foreign, path, monkeypatch, is_restored):
+    slow, cluster_id = lab.nodes["n2"].url, foreign.cluster_id if is_restored else cluster.cluster_id
+    reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == slow, cluster_id=cluster_id))
+    finish = transfer.Restore.finish
+
+    def finish_with_auto_unseal(job: transfer.Restore, leader: transfer.Client) -> list[Node]:
+        job.foreign, job.other_recovery_keys, job.waiter = False, True, transfer.Waiter(0.3)
+        return finish(job, leader)
+
+    monkeypatch.setattr(transfer.Restore, "finish", finish_with_auto_unseal)
+    with pytest.raises(ModuleFailed, match=f"{slow} is sealed") as caught:
+        run(lab.params(cluster, path=str(path), state="restored", force=True, take_over=True, shares=foreign.shares))
+    assert caught.value.result.get("opened", False) is is_restored
+
+
+@pytest.mark.parametrize("of_another_cluster", [True, False])
+def test_a_vault_that_hangs_after_the_upload_is_named(lab, cluster, foreign, path, monkeypatch, of_another_cluster):
+    if not of_another_cluster:
+        run(lab.params(cluster, path=str(path), force=True))
+    index = cluster.index
+    reporting(monkeypatch, lambda node: node if cluster.index == index else Node(node.url, error="no response", silent=True))
+    monkeypatch.setattr(transfer.stalls, "SILENCE_S", 0.1)
+    shares = foreign.shares if of_another_cluster else []
+    with pytest.raises(ModuleFailed, match="Vault is in a deadlock") as caught:
+        run(lab.params(cluster, path=str(path), state="restored", force=True, take_over=True, shares=shares))
+    assert "opened" not in caught.value.result
 
 
 def test_a_restore_that_starts_late_is_waited_for(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:

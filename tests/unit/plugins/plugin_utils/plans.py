@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Helpers that build a plan from a one-line inventory."""
+"""Helpers that build a plan from a one-line inventory, and the module results that its steps read."""
 
 from __future__ import annotations
 
@@ -11,6 +11,26 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"
+URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
+# The result of raft_preflight for a running cluster.
+JUDGED: ModuleResult = {
+    "initialized": True,
+    "automatic": False,
+    "seal_type": "",
+    "stuck": [],
+    "settled": False,
+    "certificates_due": False,
+    "restarting": [],
+    "waiting": [],
+    "fresh": [],
+    "failing_seal": [],
+    "unsealing": [],
+    "joining": [],
+    "called": {},
+    "shares": True,
+    "token": True,
+    "asked": URLS,
+}
 
 
 def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[str, str] | None = None, **given: t.Any) -> Plan:
@@ -33,6 +53,15 @@ def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[st
         check_mode=check_mode,
         result=result,
     )
+
+
+def members(*names: str) -> ModuleResult:
+    """Return a raft_info result for a cluster with these members."""
+    rows = [
+        {"node_id": name, "address": f"{name}:8201", "api_address": f"https://{name}:8200", "voter": True, "healthy": True}
+        for name in names
+    ]
+    return {"members": rows, "nodes": [], "membership_error": "" if names else "nobody leads", "leader": URLS[0], "sealed": []}
 
 
 class Servers:

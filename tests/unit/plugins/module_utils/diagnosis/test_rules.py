@@ -158,6 +158,12 @@ CASES = {
         ["no_leader "],
         [f"{RECOVER} -e holdfast_recover_despite_quorum=true"],
     ),
+    "every leader fails": (
+        {**VAULT, "n1": {**FOLLOWER, "report": {"errors": ["core: post-unseal setup failed: no audit"]}}, "observed": NO_LEADER},
+        ["no_active_server "],
+        [*["systemctl restart vault"] * 3, "unseal"],
+    ),
+    "a leader has failed earlier": ({"n2": {"report": {"errors": ["core: post-unseal setup failed: no audit"]}}}, [], []),
     "two clusters": (
         {"n3": {"node": {"cluster_id": "other", "version": "1.0"}, "member": DEAD}},
         ["other_cluster n3"],
@@ -227,6 +233,17 @@ CASES = {
         ["rotate_certificates -e holdfast_force=true"],
     ),
     "a short-lived certificate": ({"n3": SOON, "controller": {"certificate_days": 2}}, [], []),
+    "a certificate for ten days": ({"n3": {"probe": {"certificate_expiry": NOW + 3 * DAY, "certificate_lifetime": 10 * DAY}}}, [], []),
+    "the last day of ten": (
+        {"n3": {"probe": {"certificate_expiry": NOW + DAY, "certificate_lifetime": 10 * DAY}}},
+        ["certificate_expiring n3"],
+        ["build"],
+    ),
+    "an own limit counts for any lifetime": (
+        {"n3": {"probe": {"certificate_expiry": NOW + 3 * DAY, "certificate_lifetime": 10 * DAY}}, "controller": {"certificate_days": 5}},
+        ["certificate_expiring n3"],
+        ["build"],
+    ),
     "a certificate has expired": (
         {**VAULT, "n3": untrusted("certificate has expired", certificate_expiry=NOW - 1)},
         ["certificate_rejected n3"],
@@ -328,3 +345,15 @@ def test_an_observation_survives_json() -> None:
 def test_a_name_stays_text_in_a_command(name: str) -> None:
     _playbook, _flag, value = shlex.split(playbook("shrink", confirm=name).text)
     assert value in (f"holdfast_confirm={name}", json.dumps({"holdfast_confirm": name}))
+
+
+@pytest.mark.parametrize(
+    ("facts", "words"),
+    [
+        ({"n1": {**FOLLOWER, "report": {"errors": ["a cause"]}}, "observed": NO_LEADER}, "The log of n1 says: a cause"),
+        ({"n1": STOPPED, "n2": STOPPED, "observed": NO_LEADER}, "recover_quorum"),
+        ({"n3": untrusted("tlsv13 alert certificate required")}, "BAO_CLIENT_CERT"),
+    ],
+)
+def test_a_finding_has_what_the_operator_needs(facts: dict, words: str) -> None:
+    assert all(words in f"{finding.cause} {finding.remedy}" for finding in diagnose(evidence(**facts)) or [None])

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import conversion
-from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.steps import describe_proof
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.migrate_stages import describe_proof
 
 
 def test_a_refusal_names_no_option_of_the_converter() -> None:
@@ -13,8 +13,14 @@ def test_a_refusal_names_no_option_of_the_converter() -> None:
         "refusals": ["a key is unknown", "the move would leave behind transit/; name each with --leave-behind to accept that"],
     }
     assert conversion.refusal(report) == (
-        "a key is unknown. the move would leave behind transit/. To go on without what is left behind, set leave_behind "
+        "a key is unknown. The move would lose or change transit/. Name each one that you accept in leave_behind "
         "(in the playbooks: holdfast_leave_behind=identity,transit/)"
+    )
+
+
+def test_names_with_spaces_are_given_as_json() -> None:
+    assert '{"holdfast_leave_behind": ["kv/a b:missing"]}' in conversion.refusal(
+        {"findings": [{"name": "kv/a b:missing", "accepted": False}]}
     )
 
 
@@ -22,10 +28,9 @@ def test_the_proof_says_what_it_has_not_compared() -> None:
     complete = {"counts": {"mount": 4, "secret": 2}, "settings_only": [], "not_compared": {}, "fields_not_compared": []}
     equal = "equal in both clusters (mount: 4, secret: 2)"
     assert describe_proof(complete) == [equal]
-    gaps = {"settings_only": ["ldap/", "team/"], "not_compared": {"expired": 1}, "fields_not_compared": ["role: ttl"]}
+    gaps = {"settings_only": ["ldap/", "team/"], "not_compared": {"expired": 1}}
     assert describe_proof({**complete, **gaps}) == [
         equal,
         "not compared (expired: 1)",
         "not compared, so test them yourself: the contents of ldap/, team/",
-        "not compared, because only one product has these fields (role: ttl)",
     ]

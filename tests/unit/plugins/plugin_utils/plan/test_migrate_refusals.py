@@ -8,6 +8,7 @@ import typing as t
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import as_restore, old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
@@ -33,7 +34,10 @@ def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t
         ({}, {"holdfast_confirm": "holdfast", "check_mode": True}, "holdfast_confirm=legacy"),
         ({}, {"holdfast_migrate_from": "holdfast"}, "share hosts"),
         ({}, {"ansible_limit": "n1"}, "without --limit"),
+        ({}, {"holdfast_remove": "n9"}, "and holdfast_remove"),
+        ({"holdfast_remove": "o9"}, {}, "and holdfast_remove"),
         ({"holdfast_storage": "postgresql"}, {}, "needs Raft storage"),
+        ({}, {"holdfast_storage": "postgresql"}, "needs Raft storage"),
         ({"holdfast_home": "/same"}, {"holdfast_home": "/same"}, "in the same place"),
         ({"holdfast_shares_command": "keys"}, {}, "must be in a file"),
     ],
@@ -41,6 +45,18 @@ def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t
 def test_the_inventory_is_checked(tmp_path: pathlib.Path, of_old: dict[str, t.Any], given: dict[str, t.Any], error: str) -> None:
     found = rules.inventory_error(*both(tmp_path, of_old, **given))
     assert error in found if error else not found
+
+
+def test_encrypted_keys_are_not_replaced_by_plain_ones(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "encrypted").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
+    assert "Encrypt it first" in rules.inventory_error(*both(tmp_path, holdfast_shares_file=f"{tmp_path}/encrypted"))
+
+
+@pytest.mark.parametrize("file", ["old/out-of-service", "new/out-of-service", "new/secrets/init.json"])
+def test_the_record_and_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, file: str) -> None:
+    monkeypatch.setattr(_ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/{file}" else "")
+    assert "it is in a container" in rules.inventory_error(*both(tmp_path))
+    assert rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=True)) == ""
 
 
 @pytest.mark.parametrize(
@@ -52,6 +68,7 @@ def test_the_inventory_is_checked(tmp_path: pathlib.Path, of_old: dict[str, t.An
         ("done", True, {}, "cannot return to it"),
         ("done", True, {"old": "run", "new": "later"}, "Another migration"),
         ("returning", True, {"new": "run"}, ""),
+        ("returned", True, {"new": "run"}, ""),
         ("returned", False, {"new": "run"}, "build it again"),
     ],
 )
@@ -72,6 +89,10 @@ def test_a_run_must_fit_the_record(tmp_path: pathlib.Path, stage: record.Stage, 
 )
 def test_every_server_must_be_found(tmp_path: pathlib.Path, seen: dict[str, t.Any], error: str) -> None:
     assert error in rules.host_error(both(tmp_path, {"_hf_data": seen})[0])
+
+
+def test_a_damaged_log_does_not_hide_a_server(tmp_path: pathlib.Path) -> None:
+    assert rules.host_error(both(tmp_path, {"_hf_data": {"installed": True, "last_index": 0, "damage": "a bad checksum"}})[0]) == ""
 
 
 def test_a_member_outside_the_inventory_is_refused(tmp_path: pathlib.Path) -> None:

@@ -11,28 +11,8 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, restore, show, shrink, snapshot
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
-
-URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
-JUDGED: ModuleResult = {
-    "initialized": True,
-    "automatic": False,
-    "seal_type": "",
-    "stuck": [],
-    "settled": False,
-    "certificates_due": False,
-    "restarting": [],
-    "waiting": [],
-    "fresh": [],
-    "failing_seal": [],
-    "unsealing": [],
-    "joining": [],
-    "called": {},
-    "shares": True,
-    "token": True,
-    "asked": URLS,
-}
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, drill, rekey, restore, show, shrink, snapshot
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, JUDGED, URLS, Servers, members, plan
 
 
 @pytest.mark.parametrize(
@@ -148,15 +128,6 @@ def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str
 def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
     found = build.rolling_restart(plan("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {})
     assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
-
-
-def members(*names: str) -> ModuleResult:
-    """Return a raft_info result for a cluster with these members."""
-    rows = [
-        {"node_id": name, "address": f"{name}:8201", "api_address": f"https://{name}:8200", "voter": True, "healthy": True}
-        for name in names
-    ]
-    return {"members": rows, "nodes": [], "membership_error": "" if names else "nobody leads", "leader": URLS[0], "sealed": []}
 
 
 @pytest.mark.parametrize(
@@ -363,3 +334,123 @@ def test_status_tries_only_keys_that_need_no_prompt(tmp_path: pathlib.Path, cont
     path = tmp_path / "init.json"
     path.write_text(content)
     assert show._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (str(path) if tried else "")
+
+
+def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
+    run = plan("shrink", hosts={**HOSTS, "old": {"holdfast_node_id": "n3"}}, groups={"holdfast_retired": ["old"]})
+    assert shrink.all_hosts(run, Servers(), {}) == {"everybody": [*HOSTS, "old"]}
+    with pytest.raises(RaftError, match=r"old and n3 of the inventory are the same member\. Nothing was removed"):
+        shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
+
+
+@pytest.mark.parametrize(
+    ("there", "given", "warnings"),
+    [
+        (("n1", "n2", "n3"), {"holdfast_remove": "n3"}, []),
+        (("n1", "n2"), {"holdfast_remove": "n2", "hosts": {"n1": {}, "n2": {}}}, []),
+        (("n1", "n2", "n3"), {"holdfast_remove": "n3", "holdfast_wipe": False}, ["n3 leaves the cluster, but holdfast_wipe is false"]),
+        (("n1", "n2", "n3", "n4"), {}, ["n4 (n4:8201) leaves the cluster but is not in the inventory"]),
+    ],
+)
+def test_shrink_warns_about_data_that_stays(there: tuple[str, ...], given: dict[str, t.Any], warnings: list[str]) -> None:
+    found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
+    assert [warning.partition(", so ")[0] for warning in found["removal_warnings"]] == [f"WARNING: {text}" for text in warnings]
+    assert bool(found["still_listed"]) == ("holdfast_remove" in given)
+
+
+@pytest.mark.parametrize(
+    ("given", "warns"), [({}, True), ({"holdfast_service": "bao"}, False), ({"holdfast_service": "bao", "holdfast_wipe": False}, True)]
+)
+def test_shrink_warns_about_a_removed_server_that_keeps_answering(given: dict[str, t.Any], warns: bool) -> None:
+    info = {**members(*HOSTS), "nodes": [{"url": URLS[2], "reachable": True, "sealed": False, "product": "OpenBao"}]}
+    found = shrink.shrink(plan("shrink", holdfast_remove="n3", **given), Servers(raft_info=info), {})
+    assert any("goes on answering" in warning for warning in found["removal_warnings"]) is warns
+
+
+@pytest.mark.parametrize(
+    ("given", "inspecting"),
+    [
+        ({}, ["n1", "n2", "n3"]),
+        ({"holdfast_remove": "n1"}, ["n2", "n3"]),
+        ({"holdfast_drill_host": "n2"}, ["n2"]),
+        ({"holdfast_leave_sealed": True, "holdfast_restore_shares_file": "/keys"}, ["n1", "n2", "n3"]),
+    ],
+)
+def test_the_hosts_that_may_run_a_drill(given: dict[str, t.Any], inspecting: list[str]) -> None:
+    assert drill.candidates(plan("drill", **given), Servers(), {}) == {"no_drill": "", "inspecting": inspecting}
+
+
+@pytest.mark.parametrize("given", [{"holdfast_storage": "postgresql"}, {"holdfast_leave_sealed": True}])
+def test_an_impossible_drill_fails_except_in_a_workflow(given: dict[str, t.Any]) -> None:
+    with pytest.raises(RaftError, match="No drill is possible"):
+        drill.candidates(plan("drill", **given), Servers(), {})
+    assert drill.candidates(plan("drill", holdfast_result_snapshot="/a.snap", **given), Servers(), {})["no_drill"]
+
+
+def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleResult:
+    """Plan a drill on a cluster in which n1 leads, n2 is down and n3 is a standby. The hosts in `failing` allow no login."""
+    hosts = {host: {"_hf_host": {"error": "no login"} if host in failing else {}, **given} for host in HOSTS}
+    nodes = [{"is_leader": True, "reachable": True, "cluster_id": "a"}, {"cluster_id": ""}, {"reachable": True, "cluster_id": third_id}]
+    return dict(drill.drill(plan("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}))
+
+
+def test_a_drill_spares_the_leader_and_does_not_guess_the_cluster() -> None:
+    assert [drilled(failing)["drilling"] for failing in ("", "n3", "n2 n3")] == ["n3", "n2", "n1"]
+    assert [drilled(third_id=identity)["drill"]["cluster_id"] for identity in "ab"] == ["a", ""]
+    with pytest.raises(RaftError, match="no host can run the drill: n1: no login"):
+        drilled("n1 n2 n3")
+
+
+SCHEDULED = {"holdfast_snapshot_schedule": {"to": "/backups"}}
+
+
+@pytest.mark.parametrize(
+    ("given", "options"),
+    [
+        ({}, {"path": "/home/ada/prod/snapshots", "shares_file": "/home/ada/prod/secrets/init.json", "package": "auto"}),
+        (SCHEDULED, {"path": ""}),
+        ({**SCHEDULED, "holdfast_snapshot_file": "/a.snap"}, {"path": "/a.snap"}),
+        ({"holdfast_result_snapshot": "/a.snap"}, {"path": "/a.snap"}),
+        ({"holdfast_result_snapshot": "/a.snap", "holdfast_drill_from": "b"}, {"path": "/home/ada/prod/snapshots", "snapshot": "b"}),
+        ({"holdfast_shares_command": "pass"}, {"shares_file": "", "shares_command": ["pass"]}),
+        ({"holdfast_shares_command": "pass", "holdfast_restore_shares_file": "/keys"}, {"shares_file": "/keys", "shares_command": []}),
+        ({"holdfast_service": "bao"}, {"package": ""}),
+        ({"holdfast_extras": ["aws"]}, {"extras": ["aws"]}),
+        ({"holdfast_extras": ["aws"], "holdfast_node_extras": ["gcp"], "holdfast_pgp_keys": ["/a"]}, {"extras": ["gcp", "pgp"]}),
+        ({"holdfast_release": "/bao.zip"}, {"package": "/bao.zip"}),
+    ],
+)
+def test_the_snapshot_keys_and_version_of_a_drill(given: dict[str, t.Any], options: dict[str, t.Any]) -> None:
+    found = drilled(**given)["drill"]
+    assert {name: found[name] for name in options} == options
+
+
+def test_a_retired_host_that_is_still_in_the_group_is_not_wiped() -> None:
+    run = plan("shrink", groups={"holdfast": list(HOSTS), "holdfast_retired": ["n3"]})
+    found = shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
+    assert (found["leaving"], found["wiped"]) == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("given", "file", "keep", "can_save"),
+    [
+        ({}, r"/home/ada/prod/snapshots/holdfast-12345678-\w+\.snap", 0, True),
+        ({"holdfast_storage": "postgresql"}, r".*/holdfast-12345678-\w+\.dump", 0, True),
+        ({"holdfast_snapshot_file": "/a.snap", "holdfast_snapshot_keep": 2}, r"/a\.snap", 2, True),
+        ({"holdfast_snapshot_file": "/a.snap", "check_mode": True}, r"/a\.snap", 0, True),
+        ({"check_mode": True}, r".*\.snap", 0, False),
+    ],
+)
+def test_where_a_snapshot_is_saved(given: dict[str, t.Any], file: str, keep: int, can_save: bool) -> None:
+    servers = Servers(raft_info={"nodes": [{"cluster_id": ""}, {"cluster_id": "12345678-90ab"}]})
+    found = snapshot.snapshot(plan("snapshot", **given), servers, {})
+    assert re.fullmatch(file, found["snapshot_file"])
+    assert (found["older"]["keep"], found["can_save"]) == (keep, can_save)
+
+
+def test_a_snapshot_from_the_future_does_not_displace_the_new_one(tmp_path: pathlib.Path) -> None:
+    old, _new, _future = files = [tmp_path / f"prod-{year}0101T000000Z.snap" for year in (2020, 2021, 2999)]
+    for file in files:
+        file.touch()
+    earlier = {"older": {"stem": f"{tmp_path}/prod", "ending": "snap", "keep": 1}}
+    assert snapshot.outcome(plan("snapshot"), Servers(), earlier)["surplus"] == [str(old)]

@@ -23,6 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import patient_view
+from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 UNKNOWN = (
     "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one (token_file; for "
@@ -72,9 +73,7 @@ def tolerance_of(view: ClusterView, nodes: list[Node]) -> int:
 def lines(rows: list[dict[str, object]]) -> list[str]:
     """Format the member rows as a table with aligned columns."""
     heading = ["node_id", "address", "state", "voter", "applied_index", "healthy", "api_address"]
-    table = [heading, *[[str(row[name]) for name in heading] for row in rows]]
-    widths = [max(len(cells[column]) for cells in table) for column in range(len(heading))]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(cells, widths)).rstrip() for cells in table]
+    return aligned([heading, *[[str(row[name]) for name in heading] for row in rows]])
 
 
 def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
@@ -169,6 +168,9 @@ def _read_membership(
         observed = dataclasses.replace(observed, leader=result["leader"])
     elif observed.probes.get(result["leader"], Probe()).port != "open" and 2 * sum(not node.sealed for node in nodes) <= len(nodes):
         return dataclasses.replace(observed, membership_error=unconfirmed), result  # The standby still names its dead leader.
+    elif any(node.url == result["leader"] and node.reachable for node in nodes):
+        # It leads in Raft, but is not active. A standby of OpenBao would still serve reads, and so hide the outage.
+        return dataclasses.replace(observed, membership_error=unconfirmed), {**result, "leader": ""}
     else:
         client = Client(client.url, short)
     try:
@@ -180,6 +182,8 @@ def _read_membership(
             error = f"{exc}{hint}{'' if result['token_known'] or not cluster.settings.token else UNKNOWN}"
             observed = dataclasses.replace(observed, leader=result["leader"])
         return dataclasses.replace(observed, membership_error=error, membership_status=status), result
+    if unconfirmed and not view.unlisted and not any(server.api_address for server in view.servers):  # Only an active server has them.
+        return dataclasses.replace(observed, membership_error=unconfirmed), {**result, "leader": ""}
     api_token.renew(client)
     with contextlib.suppress(RaftError):
         result["autopilot"] = dict(client.get(f"{RAFT}/autopilot/configuration").data)

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Gives the previous configuration back to all servers that got a new one, with which none of them could lead. The run then fails.
+# There is no restart check, because it needs a leader.
+- name: Roll back the configuration
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='undoing') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  serial: 1
+  vars_files: [../vars/plan.yml]
+  tasks:
+    - name: Restart the server with its previous configuration
+      ansible.builtin.include_role:
+        name: holdfast.raft.holdfast_node
+        rolespec_validate: false
+      vars:
+        holdfast_node_state: previous
+
+    - name: Unseal it
+      holdfast.raft.raft_unseal:
+        url: "{{ _hf_me.url }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
+      when: not _hf_leave_sealed
+
+    - name: Wait for the key holders to unseal it
+      holdfast.raft.raft_gate: &serving
+        members: "{{ holdfast_plan.url_of }}"
+        node_id: "{{ _hf_me.node_id }}"
+        state: serving
+        wait_timeout: "{{ _hf_wait_timeout }}"
+      failed_when: false  # The cluster may have no leader until all servers are rolled back.
+      when: _hf_leave_sealed
+
+- name: End the rollback
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='undoing') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [../vars/plan.yml]
+  tasks:
+    - name: Wait until the server is back in service
+      holdfast.raft.raft_gate: *serving
+      register: _hf_back
+      failed_when: false
+
+    - name: Fail with the errors in the logs
+      ansible.builtin.import_tasks: ../tasks/fail.yml
+      vars:
+        _hf_error: >-
+          {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.fault }}. {{ _hf_back.msg | default('The cluster serves requests again') }}

@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Some settings fail only on the leader. So the last server with the old configuration restarts only once another one has led.
+# If none can, the play ends, and steps/roll_back.yml undoes the change.
+- name: Let a server with the new configuration lead
+  block:
+    - name: Run the restart check, and move leadership away
+      ansible.builtin.import_tasks: yield.yml
+  rescue:
+    - name: Find out whether the new configuration has failed
+      holdfast.raft.cluster_plan:
+        step: verify
+        result:
+          msg: "{{ ansible_failed_result.msg }}"
+          stepping_down: "{{ ansible_failed_task.action is search('raft_step_down') }}"
+          denied: "{{ ansible_failed_result.status | default(0) == 403 }}"
+      register: holdfast_plan
+
+    - name: Leave this server as it is
+      ansible.builtin.meta: end_play
+      when: holdfast_plan.undoing | length > 0

@@ -1,0 +1,64 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The client of a configuration run. It collects the server's warnings, explains a 403, and hides secrets that the server repeats."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import typing as t
+from urllib.parse import unquote
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden
+
+SHORTEST_HIDDEN = 6  # A shorter value is hidden only in quotes. Elsewhere it is likely a part of the message, and would be given away.
+NEEDS_SUDO = ("sys/auth/", "sys/config/", "sys/plugins/catalog/")
+CAPABILITIES = "sys/capabilities-self"
+
+
+class ConfigClient(Client):
+    """A client that adds the warnings about its writes to `warnings`. `secrets` has the values to hide, by the path that gets them."""
+
+    def __init__(self, url: str, settings: Settings, warnings: list[str], secrets: t.Mapping[str, t.Collection[str]]) -> None:
+        super().__init__(url, settings)
+        self.warnings, self._secrets = warnings, secrets
+
+    def _json(
+        self, method: str, path: str, body: t.Mapping[str, t.Any] | None, ok: t.Sequence[int], timeout: float | None = None
+    ) -> Response:
+        name, query = unquote(path.partition("?")[0]), path.partition("?")[2]
+        try:
+            response = super()._json(method, path, body, ok, timeout)
+        except Forbidden as exc:
+            if name == CAPABILITIES:
+                raise
+            raise Forbidden(f"permission denied: {self._missing(method, name, query)}", exc.status, exc.url, exc.errors) from None
+        except ApiError as exc:
+            raise type(exc)(self._hidden(name, str(exc)), exc.status, exc.url, [self._hidden(name, text) for text in exc.errors]) from None
+        if method != "GET":
+            self.warnings += [f"{name}: {self._hidden(name, str(text))}" for text in response.body.get("warnings") or ()]
+        return response
+
+    def _hidden(self, path: str, text: str) -> str:
+        for secret in sorted(self._secrets.get(path, ()), key=len, reverse=True):
+            if secret and secret not in path and len(secret) < SHORTEST_HIDDEN:
+                text = re.sub(rf"(?<=[\"']){re.escape(secret)}(?=[\"'])", "(hidden)", text)
+            elif secret and secret not in path:
+                text = re.sub(rf"(?<![A-Za-z]){re.escape(secret)}(?![A-Za-z])", "(hidden)", text)
+        return text
+
+    def _missing(self, method: str, path: str, query: str) -> str:
+        """Return which capability a refused request lacks, as far as the server says."""
+        wanted = {"GET": ["list" if "list=" in query else "read"], "DELETE": ["delete"]}.get(method, ["create", "update"])
+        path += "/" * (wanted == ["list"])
+        with contextlib.suppress(ApiError):
+            held = self.put(CAPABILITIES, {"paths": [path]}).data.get(path) or ()
+            if missing := [name for name in wanted if name not in held]:
+                return f"no policy of this token allows to {' or '.join(missing)} {path}"
+            if "sudo" not in held and path.startswith(NEEDS_SUDO):
+                return f"no policy of this token has sudo on {path}"
+            return f"this token may {wanted[-1]} {path}, but not with these fields, or not without sudo"
+        return f"the token must be valid, and be allowed to {' or '.join(wanted)} {path}"

@@ -1,0 +1,187 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Clients for the key services of the seals transit and awskms. They run outside the sandbox, which never gets their credentials."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import os
+import socket
+import ssl
+import time
+import typing as t
+from urllib.parse import quote, urlsplit
+
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import aws
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+
+TIMEOUT_S = 10
+UNIX = "unix://"
+# The variables that override a setting of the seal transit, and those that only replace a missing one.
+TRANSIT_OVERRIDES = {name: f"TRANSIT_SEAL_{name.upper()}" for name in ("token", "mount_path", "key_name")}
+TRANSIT_OVERRIDES.update(address="TRANSIT_SEAL_ADDR", namespace="NAMESPACE")
+TRANSIT_DEFAULTS = {
+    **{"address": "ADDR", "token": "TOKEN", "tls_ca_cert": "CACERT", "tls_ca_path": "CAPATH", "tls_skip_verify": "SKIP_VERIFY"},
+    **{"tls_client_cert": "CLIENT_CERT", "tls_client_key": "CLIENT_KEY", "tls_server_name": "TLS_SERVER_NAME"},
+}
+KMS_ACTIONS = ("TrentService.Encrypt", "TrentService.Decrypt", "TrentService.DescribeKey")
+KMS_TYPE = "application/x-amz-json-1.1"
+
+
+class Response(t.NamedTuple):
+    """A key service's response."""
+
+    status: int
+    body: bytes
+
+
+class KeyService(t.Protocol):
+    """A key service. Its methods raise Refused if it cannot be reached, or rejects the credentials."""
+
+    def seal(self, relay: str) -> dict[str, dict[str, str]]:
+        """Return the seal for a server that reaches the service at the URL `relay`. It holds no secret."""
+
+    def check(self) -> None:
+        """Encrypt one byte."""
+
+    def forward(self, path: str, action: str, body: bytes) -> Response | None:
+        """Send on a request with the X-Amz-Target `action`. Return None instead if the seal does not need such a request."""
+
+
+def key_service(kind: str, settings: Settings, given: t.Mapping[str, t.Any]) -> KeyService:
+    """Return the service of the seal `kind`, as the host's `settings` or else the inventory's seals `given` describe it."""
+    if kind not in ("transit", "awskms"):
+        raise Refused(f"the sandbox can reach only the key services of the seals transit and awskms, and not that of {kind}")
+    blocks = [block.values for block in settings.blocks("seal") if block.kind == kind]
+    if not blocks and kind not in given and settings.variable("SEAL_TYPE") != kind:
+        raise Refused(f"neither the configuration of this host's server nor holdfast_seal has the seal {kind}")
+    values = blocks[-1] if blocks else {name: str(value) for name, value in (given.get(kind) or {}).items() if value is not None}
+    return (Transit if kind == "transit" else AwsKms)(values, settings)
+
+
+class Transit:
+    """One key in the transit engine of another cluster."""
+
+    def __init__(self, values: t.Mapping[str, str], settings: Settings) -> None:
+        defaults = {name: settings.variable(variable) for name, variable in TRANSIT_DEFAULTS.items()}
+        overrides = {name: settings.variable(variable) for name, variable in TRANSIT_OVERRIDES.items()}
+        self._values = {name: value for layer in (defaults, values, overrides) for name, value in layer.items() if value}
+        self._environment = settings.environment
+        if missing := [name for name in ("address", "mount_path", "key_name") if name not in self._values]:
+            raise Refused(f"the seal transit has no {', '.join(missing)} on this host")
+
+    def seal(self, relay: str) -> dict[str, dict[str, str]]:
+        kept = {name: value for name, value in self._values.items() if name in ("key_name", "key_id_prefix")}
+        return {"transit": {**kept, "address": relay, "mount_path": "transit", "token": "none", "disable_renewal": "true"}}
+
+    def check(self) -> None:
+        _require(self._send("encrypt", b'{"plaintext": "YQ=="}'), self._values["address"])
+
+    def forward(self, path: str, action: str, body: bytes) -> Response | None:
+        verbs = {f"/v1/transit/{verb}/{quote(self._values['key_name'])}": verb for verb in ("encrypt", "decrypt")}
+        if path not in verbs:
+            return None
+        response = self._send(verbs[path], body)
+        is_wrong_key = response.status == http.HTTPStatus.BAD_REQUEST
+        return response if is_wrong_key else _require(response, self._values["address"])
+
+    def _send(self, verb: str, body: bytes) -> Response:
+        values = self._values
+        headers = {"X-Vault-Token": _secret(values.get("token", ""), self._environment), "X-Vault-Namespace": values.get("namespace", "")}
+        path = quote(f"/v1/{values['mount_path'].strip('/')}/{verb}/{values['key_name']}")
+        return _post(values["address"], path, {name: value for name, value in headers.items() if value}, body, values)
+
+
+class AwsKms:
+    """One key in AWS KMS."""
+
+    def __init__(self, values: t.Mapping[str, str], settings: Settings) -> None:
+        environment = settings.environment
+        self._key = settings.variable("AWSKMS_SEAL_KEY_ID") or values.get("kms_key_id") or environment.get("AWSKMS_WRAPPER_KEY_ID", "")
+        region = values.get("region") or environment.get("AWS_REGION") or environment.get("AWS_DEFAULT_REGION")
+        self._region = region or aws.metadata("placement/region", environment)
+        if not self._key or not self._region:
+            raise Refused("the seal awskms has no kms_key_id or no region on this host")
+        domain = "amazonaws.com.cn" if self._region.startswith("cn-") else "amazonaws.com"
+        endpoint = environment.get("AWS_KMS_ENDPOINT") or values.get("endpoint") or f"kms.{self._region}.{domain}"
+        self._endpoint = endpoint if "://" in endpoint else f"https://{endpoint}"
+        self._tls = {"tls_ca_cert": environment.get("AWS_CA_BUNDLE", "")}
+        self._credentials = aws.credentials({name: _secret(value, environment) for name, value in values.items()}, environment)
+
+    def seal(self, relay: str) -> dict[str, dict[str, str]]:
+        return {"awskms": {"kms_key_id": self._key, "region": self._region, "endpoint": relay, "access_key": "none", "secret_key": "none"}}
+
+    def check(self) -> None:
+        self.forward("/", KMS_ACTIONS[0], json.dumps({"KeyId": self._key, "Plaintext": "YQ=="}).encode())
+
+    def forward(self, path: str, action: str, body: bytes) -> Response | None:
+        if action not in KMS_ACTIONS:
+            return None
+        parts = urlsplit(self._endpoint)
+        headers = {"host": parts.netloc, "content-type": KMS_TYPE, "x-amz-target": action}
+        headers = aws.signed(headers, f"{parts.path.rstrip('/')}/", body, self._region, self._credentials, time.time())
+        response = _post(self._endpoint, "/", headers, body, self._tls)
+        is_wrong_key = any(code in response.body for code in (b"InvalidCiphertextException", b"IncorrectKeyException"))
+        return response if is_wrong_key else _require(response, self._endpoint)
+
+
+def _secret(text: str, environment: t.Mapping[str, str]) -> str:
+    """Return a setting's value, which may be given as `env://NAME` or `file://PATH`."""
+    scheme, _separator, name = text.partition("://")
+    return (environment.get(name, "") if scheme == "env" else text_of(name) if scheme == "file" else text).strip()
+
+
+def _require(response: Response, address: str) -> Response:
+    """Return a successful response. Raise Refused with the service's own error for any other."""
+    if response.status == http.HTTPStatus.OK:
+        return response
+    reason = ""
+    with contextlib.suppress(ValueError, AttributeError, TypeError):
+        found = json.loads(response.body)
+        reason = " ".join(" ".join(found.get("errors") or [found.get("__type", "")]).split())[:200]
+    raise Refused(f"the key service at {address} answered {response.status}{f' ({reason})' if reason else ''}")
+
+
+def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tls: t.Mapping[str, str]) -> Response:
+    """Send one request. `tls` has the settings whose names begin with `tls_`."""
+    try:
+        parts = urlsplit("http://localhost" if address.startswith(UNIX) else address)
+        host, secure = parts.hostname or "", parts.scheme == "https"
+        with contextlib.closing(http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=TIMEOUT_S)) as connection:
+            if address.startswith(UNIX):
+                connection.sock = socket.socket(socket.AF_UNIX)
+                connection.sock.settimeout(TIMEOUT_S)
+                connection.sock.connect(address[len(UNIX) :])
+            elif secure:
+                context = _context(tls)
+                connection.connect()
+                connection.sock = context.wrap_socket(connection.sock, server_hostname=tls.get("tls_server_name") or host)
+            connection.request("POST", parts.path.rstrip("/") + path, body, {"host": parts.netloc, **headers})
+            response = connection.getresponse()
+            return Response(response.status, response.read())
+    except (OSError, http.client.HTTPException) as exc:
+        raise Refused(f"the key service at {address} cannot be reached ({exc})") from None
+    except ValueError:  # Its message would quote the token.
+        raise Refused(f"no request can be sent to the key service at {address}, because the address or the token is invalid") from None
+
+
+def _context(tls: t.Mapping[str, str]) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
+    folder = tls.get("tls_ca_path")
+    files = [tls["tls_ca_cert"]] if tls.get("tls_ca_cert") else [entry.path for entry in os.scandir(folder)] if folder else []
+    for file in files:
+        context.load_verify_locations(file)
+    if not files:
+        context.load_default_certs()
+    if tls.get("tls_client_cert"):
+        context.load_cert_chain(tls["tls_client_cert"], tls.get("tls_client_key"))
+    if tls.get("tls_skip_verify", "").lower() in ("true", "t", "1"):
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context

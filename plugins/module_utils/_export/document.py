@@ -1,0 +1,76 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The file of an export: YAML with the variable holdfast_config. This module does no I/O."""
+
+from __future__ import annotations
+
+import decimal
+import hashlib
+import re
+import traceback
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary
+from ansible_collections.holdfast.raft.plugins.module_utils._export.reading import Export
+
+FIRST_LINE = "# Written by the playbook export_config, which replaces this file only if nobody has edited it. Checksum: "
+TEMPLATE = re.compile(r"\{[{%#]")
+
+
+def render(export: Export) -> str:
+    """Return the text of the file. It is the same for every export of an unchanged cluster."""
+    lines = [
+        "---",
+        "holdfast_config:" + ("" if export.entries else " []"),
+        *(f"  {line}" if line else "" for line in _lines(export.entries)),
+    ]
+    if export.incomplete:
+        lines += ["", "# These entries need a secret. To manage one, remove its comment signs and give the secret a value."]
+        lines += [f"  # {line}".rstrip() for line in _lines(export.incomplete)]
+    if export.left_out:
+        lines += ["", "# Left out:", *(f"# - {' '.join(path.split())}: {reason}" for path, reason in export.left_out.items())]
+    body = "\n".join(lines) + "\n"
+    return f"{FIRST_LINE}{_checksum(body)}\n{body}"
+
+
+def is_unedited(text: str) -> bool:
+    """Return whether a text is an export as it was written."""
+    first, _newline, body = text.partition("\n")
+    return first == FIRST_LINE + _checksum(body)
+
+
+def _checksum(body: str) -> str:
+    return hashlib.sha256(body.encode()).hexdigest()[:12]
+
+
+def _lines(entries: t.Sequence[Entry]) -> list[str]:
+    """Return entries as YAML, with texts of several lines as blocks, and with templates marked so that Ansible leaves them alone."""
+    try:
+        import yaml
+    except ImportError:
+        raise MissingLibrary("PyYAML", traceback.format_exc()) from None
+
+    class Dumper(yaml.SafeDumper):  # type: ignore[misc,unused-ignore]
+        def ignore_aliases(self, data: t.Any) -> bool:
+            return True
+
+        def choose_scalar_style(self) -> t.Any:
+            text = t.cast(t.Any, self.event).value  # PyYAML would quote a policy for one tab, or one space at the end of a line.
+            fits = (
+                re.fullmatch(r"\n*[^\t\n].*\n(?<!\n\n)|\n*[^\t\n].*\n.*[^\n]", text, re.DOTALL)
+                and re.sub(r"[\t\n]", "", text).isprintable()
+            )
+            if fits and not (self.flow_level or self.simple_key_context):
+                return "|"
+            return '"' if "\n" in text else super().choose_scalar_style()
+
+    def represent_text(dumper: t.Any, text: str) -> t.Any:
+        return dumper.represent_scalar("!unsafe" if TEMPLATE.search(text) else "tag:yaml.org,2002:str", text)
+
+    Dumper.add_representer(str, represent_text)
+    Dumper.add_representer(decimal.Decimal, lambda dumper, number: dumper.represent_float(float(number)))
+    given = [{name: value for name, value in entry.as_given().items() if value and name != "state"} for entry in entries]
+    return str(yaml.dump(given, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=1_000_000)).split("\n")[:-1] if given else []

@@ -1,0 +1,128 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The audit blocks in a server's configuration, and the checks of a new device on its host."""
+
+from __future__ import annotations
+
+import os
+import socket
+import typing as t
+import urllib.parse
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _audit
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import access, config, hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer
+
+CONNECT_TIMEOUT_S = 5
+PREFIXING = "allow_audit_log_prefixing"
+SYSLOG = ("/dev/log", "/var/run/syslog", "/var/run/log")
+
+
+def declared(configuration: str) -> dict[str, dict[str, t.Any]]:
+    """Return the devices that a configuration in HCL or JSON declares, as sys/audit lists them. An invalid text declares none."""
+    try:
+        items = hcl.read(configuration)
+    except RaftError:
+        return {}
+    return dict(block for item in items if item.name == "audit" for block in _blocks(item.labels, item.body))
+
+
+def _blocks(labels: tuple[str, ...], body: t.Sequence[hcl.Item]) -> t.Iterator[tuple[str, dict[str, t.Any]]]:
+    """Yield the path and the device of each block. The type and the path are labels, nested blocks or settings."""
+    if len(labels) < 2 and not hcl.value_of(body, "path"):
+        for item in body:
+            yield from _blocks((*labels, item.name, *item.labels), item.body)
+        return
+    kind, path = (hcl.value_of(body, name) or label for name, label in zip(("type", "path"), (*labels, "", "")))
+    options = {inner.name: "".join(inner.values) for item in body if item.name == "options" for inner in item.body}
+    device = Device(kind, path.strip("/"), hcl.value_of(body, "description"), options)
+    yield f"{device.path}/", {**device.request(), "local": hcl.is_true(body, "local")}
+
+
+def added(current: str, wanted: str) -> list[str]:
+    """Return the paths of the blocks that are new or changed in the configuration `wanted`."""
+    before = declared(current)
+    return [path for path, device in declared(wanted).items() if device != before.get(path)]
+
+
+def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -> str:
+    """Return why OpenBao could not become the leader with its blocks, or "". Those at `paths` are new, so it would test them first.
+
+    OpenBao's own validation of the configuration finds none of this. `unit` is true if it runs under the unit from `config.unit`.
+    """
+    devices = config.declared_devices(options)
+    prefixing = str(options["settings"].get(PREFIXING)).lower() in ("true", "1") or hcl.is_true(hcl.parse(options["hcl"]), PREFIXING)
+    for device in devices:
+        if "prefix" in device.options and not prefixing:
+            return f"the audit device {device.path}/ has a prefix, which needs {PREFIXING}: true in holdfast_node_settings"
+        if other := device.overlapping(f"{other.path}/" for other in devices):
+            return f"the paths of the audit devices {device.path}/ and {other} overlap: give one of them another path"
+        if f"{device.path}/" not in paths:
+            continue
+        fault = _audit.openbao_error(device) or _output_error(device, config.variables(options))
+        if fault := fault or (device.file and access.log_error(options, device.file, unit)):
+            return fault
+    return ""
+
+
+def arrival_errors(devices: _audit.Table, pid: int, unit: str) -> list[str]:
+    """Return why the running server `pid` could not log to devices that a snapshot is about to bring.
+
+    Each device has the `entry` of holdfast_audit that prepares the host for it, or "". `unit` is the server's systemd unit, or "".
+    """
+    writer = Writer.of_process(pid)
+    if writer is None:
+        return ["The server on this host is not running, so its audit logs cannot be tried. Start it"] if devices else []
+    found = []
+    for path, known in devices.items():
+        device = Device.listed(path, known)
+        if not device.file:
+            fault = _output_error(device, {})
+            found += [f"On this host, {fault}"] if fault else []
+        elif not device.file.startswith("/dev/") and (reason := writer.error(device.file)):
+            directory = os.path.dirname(device.file) or "its working directory"
+            way = f"Create {directory}, and give it and the file to the server's account (user ID {writer.uid})"
+            if unit:
+                way += f". Then add ReadWritePaths={directory} to a drop-in of the unit {unit}, and restart and unseal the server"
+            if known["entry"] and device.directory:
+                way += f". Or let build prepare a new directory, with this entry in the new cluster's holdfast_audit: {known['entry']}"
+            found.append(f"The old cluster's audit device {path} logs to {device.file}, which this server cannot write ({reason}). {way}")
+    return found
+
+
+def _output_error(device: Device, environment: t.Mapping[str, str]) -> str:
+    """Return why this host cannot deliver the test entry of a new device, or ""."""
+    name, options = f"the audit device {device.path}/", device.options
+    if device.type == "syslog" and not any(map(os.path.exists, SYSLOG)):
+        return f"{name} needs a syslog service, and this host has no {SYSLOG[0]}: start one, or use a file"
+    if device.file and not options.get("mode", "0600").strip("0") and not os.path.exists(device.file):
+        return f"{name} has the mode 0000, with which OpenBao does not create {device.file}: create it, or remove the mode"
+    kind, target = options.get("socket_type", "tcp"), ""
+    if device.type == "socket" and kind.startswith("tcp"):
+        target = f"tcp://{options['address']}"
+    elif device.type == "socket" and kind == "unix":
+        target = options["address"]
+    elif device.type == "http" and options["uri"].startswith("http") and not any("_proxy" in key.lower() for key in environment):
+        target = options["uri"]
+    if target and options.get("skip_test") != "true" and not _accepts_connections(target):
+        return f"the receiver of {name} accepts no connection from this host: start it, or correct its {_audit.OPENBAO_TYPES[device.type]}"
+    return ""
+
+
+def _accepts_connections(target: str) -> bool:
+    """Return whether a connection can be opened to `target`, which is a URL or the path of a Unix socket."""
+    try:
+        if "://" in target:
+            url = urllib.parse.urlsplit(target)
+            socket.create_connection((url.hostname, url.port or (443 if url.scheme == "https" else 80)), CONNECT_TIMEOUT_S).close()
+        else:
+            with socket.socket(socket.AF_UNIX) as stream:
+                stream.settimeout(CONNECT_TIMEOUT_S)
+                stream.connect(target)
+    except (OSError, ValueError):
+        return False
+    return True

@@ -1,0 +1,64 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The errors in a server's log that may explain a failure. This module does no I/O."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
+
+RECENT_S = 900  # longer than the longest default wait
+EXIT_LINES = 8  # the last lines of a server that has exited, including those that systemd adds
+MAX_ERRORS = 2
+MAX_QUOTE = 300  # characters
+SETUP_FAILED = "post-unseal setup failed"  # OpenBao and Vault log this when an elected server cannot become active.
+CAUSES = (SETUP_FAILED, "failed to unseal", "seal does not work", "panic")  # These count even as a warning.
+# A healthy server logs these while another one is down.
+SYMPTOMS = ("failed to heartbeat", "failed to make requestvote", "failed to appendentries", "failed to pipeline", "forward", "peer")
+STANDARD = re.compile(r"(\d{4}-\S+?)(?:([+-]\d\d):?(\d\d))? +\[(\w+)\] +(.*)", re.DOTALL)
+PLAIN_ERROR = re.compile(r"(?i)error\b|fatal\b|panic\b|.*failed with result")
+
+
+class Entry(t.NamedTuple):
+    """One entry of a log. `time` is None for a line without one, such as the last words of a server that cannot start."""
+
+    time: float | None
+    level: str
+    text: str
+
+
+def errors_in(lines: t.Sequence[str], now: float) -> list[str]:
+    """Return the recent errors that best explain a failure, the best one first. `now` is the Unix time of the server's host."""
+    entries = [_parse(text) for text in re.split(r"\n(?!\s)", "\n".join(lines))]  # An indented line continues an entry.
+    newest: dict[str, tuple[int, int, str]] = {}
+    for number, entry in enumerate(entries):
+        lower = entry.text.lower()
+        is_cause = any(phrase in lower for phrase in CAUSES)
+        is_recent = number >= len(entries) - EXIT_LINES if entry.time is None else now - entry.time < RECENT_S
+        if is_recent and (entry.level in ("error", "fatal") or (entry.level == "warn" and is_cause)):
+            rank = 2 if is_cause else int(not any(phrase in lower for phrase in SYMPTOMS))
+            newest[re.sub(r"\d+", "", lower)] = (rank, number, entry.text[:MAX_QUOTE])
+    ranked = sorted(newest.values(), reverse=True)
+    return [text for rank, _number, text in ranked if rank or not ranked[0][0]][:MAX_ERRORS]
+
+
+def _parse(text: str) -> Entry:
+    """Parse an entry in the format `json` or `standard`, or a plain line."""
+    with contextlib.suppress(ValueError, KeyError, TypeError):
+        found = dict(json.loads(text))
+        parts = (found.get(name) for name in ("@module", "@message", "error", "err"))
+        return Entry(unix_time(found["@timestamp"]), str(found["@level"]), _one_line(": ".join(map(str, filter(None, parts)))))
+    if match := STANDARD.fullmatch(text):
+        moment, hours, minutes, level, message = match.groups()
+        return Entry(unix_time(f"{moment}{hours}:{minutes}" if hours else moment), level.lower(), _one_line(message))
+    return Entry(None, "error" if PLAIN_ERROR.match(text) else "", _one_line(text))
+
+
+def _one_line(text: str) -> str:
+    return " ".join(word for word in text.split() if word != "|")

@@ -1,0 +1,81 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A trial write to a log file, with the permissions of a server. It leaves nothing behind."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import re
+import stat
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+
+
+class Writer(t.NamedTuple):
+    """The account that writes. With `pid`, it sees the file system as that process does."""
+
+    uid: int
+    gid: int
+    groups: t.Sequence[int]
+    pid: int = 0
+
+    @classmethod
+    def of_process(cls, pid: int) -> Writer | None:
+        """Return the account of a process, or None if it has ended."""
+        found = dict(re.findall(r"(?m)^(Uid|Gid|Groups):(.*)$", text_of(f"/proc/{pid}/status")))
+        if not found:
+            return None
+        return cls(int(found["Uid"].split()[-1]), int(found["Gid"].split()[-1]), list(map(int, found["Groups"].split())), pid)
+
+    def error(self, file: str) -> str:
+        """Return the operating system's reason why this account cannot use `file` as its log, or ""."""
+        child = os.fork()
+        if not child:
+            status = errno.EIO
+            try:
+                self._become()
+                _write(file)
+                status = 0
+            except OSError as exc:
+                status = exc.errno or status
+            finally:
+                os._exit(status)
+        status = os.WEXITSTATUS(os.waitpid(child, 0)[1])
+        # In many containers, not even root may enter another process's root directory. Its mount table can still be read.
+        if not status and self.pid and is_read_only(os.path.realpath(file), text_of(f"/proc/{self.pid}/mountinfo")):
+            status = errno.EROFS
+        return os.strerror(status) if status else ""
+
+    def _become(self) -> None:
+        os.chdir("/")
+        if self.pid:
+            with contextlib.suppress(OSError):
+                os.chdir(f"/proc/{self.pid}/cwd")
+                os.chroot(f"/proc/{self.pid}/root")  # This leads into the mount namespace of the process.
+        if os.geteuid() != self.uid:
+            os.setgroups(self.groups)
+            os.setgid(self.gid)
+            os.setuid(self.uid)
+
+
+def _write(file: str) -> None:
+    """Do what a server does with its log, without changing it. Raises OSError."""
+    if not os.path.exists(file):
+        trial = os.path.join(os.path.dirname(file), f".holdfast-write-test-{os.getpid()}")
+        os.close(os.open(trial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
+        os.unlink(trial)
+    elif os.path.isfile(file) or os.path.isdir(file):  # The reader of a pipe would take the close for the end of the log.
+        os.close(os.open(file, os.O_WRONLY | os.O_APPEND))
+        os.chmod(file, stat.S_IMODE(os.stat(file).st_mode))  # The server sets the mode, which only the owner may do.
+
+
+def is_read_only(path: str, mountinfo: str) -> bool:
+    """Return whether `path` is on a read-only mount, according to the text of /proc/PID/mountinfo."""
+    mounts = {fields[4].rstrip("/"): fields[5].split(",") for fields in map(str.split, mountinfo.splitlines())}
+    above = [place for place in mounts if f"{path}/".startswith(f"{place}/")]
+    return bool(above) and "ro" in mounts[max(above, key=len)]

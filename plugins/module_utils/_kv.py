@@ -1,0 +1,64 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The rules for KV mounts. The drill also runs them on the hosts, so they need only the standard library."""
+
+from __future__ import annotations
+
+import time
+import typing as t
+from urllib.parse import quote
+
+from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
+
+T = t.TypeVar("T")
+
+ENGINES = ("kv", "generic")
+TYPES = (*ENGINES, "cubbyhole")  # A cubbyhole works like version 1, but each token has its own.
+UPGRADING = "from non-versioned to versioned data"  # In the error of a mount that is upgrading, or that waits for its primary to do so.
+UPGRADE_WAIT_S, PAUSE_S = 60.0, 0.1
+CLOCK_TOLERANCE_S = 2  # A server reports its time in whole seconds.
+
+
+def version(mount: t.Mapping[str, t.Any]) -> int:
+    """Return the version of a KV mount or a cubbyhole, or 0 for any other type."""
+    if mount.get("type") not in TYPES:
+        return 0
+    return 2 if str((mount.get("options") or {}).get("version")) == "2" else 1
+
+
+def quoted(path: str) -> str:
+    """Return `path` as it appears in a URL."""
+    return quote(path, safe="/@:").replace("//", "/%2F")  # A server redirects a path with two slashes in a row.
+
+
+def is_upgrading(error: ApiError) -> bool:
+    """Return whether the error is from a mount that upgrades its data. A new version 2 mount also does that for a moment."""
+    return error.says(UPGRADING)
+
+
+def retry(send: t.Callable[[], T], timeout: float = UPGRADE_WAIT_S, statuses: t.Collection[int] = ()) -> T:
+    """Repeat a request while its mount is upgrading, or while it fails with one of `statuses`.
+
+    After `timeout` seconds, raise the last ApiError.
+    """
+    deadline = time.monotonic() + timeout
+    while True:
+        try:
+            return send()
+        except ApiError as exc:
+            if not (is_upgrading(exc) or exc.status in statuses) or time.monotonic() >= deadline:
+                raise
+        time.sleep(PAUSE_S)
+
+
+def deletion_time(metadata: t.Mapping[str, t.Any]) -> float:
+    """Return the Unix time at which a version of a secret was or will be deleted, or 0 if it has none."""
+    return unix_time(metadata.get("deletion_time")) or 0
+
+
+def is_due(deletion: float, now: float) -> bool:
+    """Return whether a version's deletion time has passed at the server's time `now`. Only then may the version be missing."""
+    return 0 < deletion <= now + CLOCK_TOLERANCE_S

@@ -1,0 +1,69 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The program that restores the old cluster's snapshot in a sandbox on a new host, and takes the inventory of that copy."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import is_broken
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Hasher
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import RATE_LIMIT_WAIT_S, Json, Source, Unreadable
+
+RATE_LIMITED = 429
+
+
+class Copy(Source):
+    """The server in the sandbox."""
+
+    def __init__(self, api: Api, product: str, version: str) -> None:
+        super().__init__(api.url, product, version)
+        self._api = api
+
+    def _send(self, target: str, body: Json | None) -> bytes:
+        def send() -> bytes:
+            if body is not None:
+                return json.dumps({"data": self._api.request("PUT", target, body).get("data")}).encode()
+            chunks: list[bytes] = []
+            self._api.download(target, chunks.append)
+            return b"".join(chunks)
+
+        return _kv.retry(send, RATE_LIMIT_WAIT_S, [RATE_LIMITED])
+
+
+def survey(order: Order, found: dict[str, t.Any]) -> None:
+    """Add the copy's inventory to `found`, with the paths that it cannot serve. `order.task` has the arguments of the Survey."""
+    with inside.restored(order, found) as server:
+        copy = Copy(server.api, order.product, found["version"])
+        for path in copy.get("sys/audit"):  # Their logs would fill the sandbox's memory.
+            with contextlib.suppress(ApiError):
+                server.api.request("DELETE", f"sys/audit/{_kv.quoted(path)}")
+        reading = Survey(copy, Hasher(order.task["key"]), order.task["products"], order.task["left_behind"])
+        inventory = reading.take()
+        for item in inventory.items:
+            if probe := tables.PROBES.get(item.route):
+                folder, _separator, name = item.name.rsplit("/", 2)
+                try:
+                    copy.ask(f"{folder}/{probe.format(name)}", {})
+                except Unreadable as exc:
+                    if not exc.says(*tables.NO_CONNECTION):
+                        reading.unreadable[item.name] = f"cannot be used (status {exc.status})"
+        for mount in inventory.settings_only:  # No request has reached these, so their plugins may be missing.
+            if is_broken(server.api, mount):
+                reading.unreadable[mount] = "cannot be used, because its plugin does not run"
+        found["result"] = {"inventory": vars(inventory), "unreadable": reading.unreadable}
+
+
+def main() -> None:
+    inside.main(survey)

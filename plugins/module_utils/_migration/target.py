@@ -1,0 +1,93 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The requests that a migration sends to the new cluster."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import schema
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import GONE, mounts_of
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Unreadable
+
+PROBE = "holdfast-probe"  # The path of a temporary mount.
+BUILT_IN_MOUNTS = ("sys/", "cubbyhole/", "identity/", "agent-registry/", "auth/token/", "holdfast/", f"{PROBE}/", f"auth/{PROBE}/")
+BUILT_IN_POLICIES = ("root", "default", "default-ceiling", "response-wrapping")
+SNAPSHOT_POLICY = "holdfast-snapshot"
+STATIC_ROLES = {"database": "static-roles/", "ldap": "static-role/"}
+
+
+def contents(reader: Reader, without: t.Collection[str]) -> list[str]:
+    """Return the mounts and policies that neither the server nor the playbooks have created for their own use."""
+    policies = [name for name in reader.keys("sys/policies/acl") if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-")]
+    return [*(path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)), *(f"policy {name}" for name in policies)]
+
+
+def table_entry(mount: str) -> str:
+    """Return the path at which a mount is enabled and disabled."""
+    return (f"sys/{mount}" if mount.startswith("auth/") else f"sys/mounts/{mount}").rstrip("/")
+
+
+def declared(reader: Reader, types: t.Iterable[str]) -> dict[str, list[str]]:
+    """Return the fields that the product declares for these types of mounts, by route. It may lack a type.
+
+    Only a mount declares its fields, so each type is mounted for a moment.
+    """
+    mounted = {schema.type_of(path, mount): path for path, mount in mounts_of(reader).items() if PROBE not in path}
+    found = {}
+    for name in types:
+        own = schema.Schema.of(reader, mounted[name]) if name in mounted else _schema_of_a_new_mount(reader, name)
+        found.update({f"{name}/{path}": sorted(fields) for path, fields in own.fields.items()})
+    return found
+
+
+def _schema_of_a_new_mount(reader: Reader, name: str) -> schema.Schema:
+    family, separator, kind = name.rpartition("/")
+    path = f"{family}{separator}{PROBE}/"
+    reader.leader.delete(table_entry(path))  # An interrupted run may have left one.
+    try:
+        reader.leader.put(table_entry(path), {"type": kind})
+    except ApiError as exc:
+        if exc.says("plugin not found"):
+            return schema.Schema({}, ())
+        raise
+    try:
+        return schema.Schema.of(reader, path)
+    finally:
+        reader.leader.delete(table_entry(path))
+
+
+def snapshot_tokens(reader: Reader, hosts: t.Iterable[str]) -> list[str]:
+    """Return the accessors of the tokens that the snapshot jobs of these hosts have."""
+    names = {_letters(f"token-snapshot-{host}") for host in hosts}
+
+    def is_of_a_job(accessor: str) -> bool:
+        try:
+            token = reader.ask("auth/token/lookup-accessor", {"accessor": accessor})
+        except Unreadable as exc:
+            if exc.says(*GONE):
+                return False
+            raise
+        return token.get("policies") == [SNAPSHOT_POLICY] and _letters(token["display_name"]) in names
+
+    accessors = reader.keys("auth/token/accessors/") if reader.find(f"sys/policies/acl/{SNAPSHOT_POLICY}") else []
+    return [accessor for accessor, found in zip(accessors, reader.each(is_of_a_job, accessors)) if found]
+
+
+def _letters(name: str) -> str:
+    """Return a display name without the characters that a server replaces."""
+    return re.sub(r"[^A-Za-z0-9]", "", name)
+
+
+def rotations(reader: Reader) -> dict[str, str]:
+    """Return the time at which the password of each static role was last changed, by the role's path."""
+    paths = []
+    for path, mount in mounts_of(reader).items():
+        if folder := STATIC_ROLES.get(schema.type_of(path, mount)):
+            paths += [path + folder + name for name in reader.walk(path + folder, reader.keys)]
+    return dict(zip(paths, reader.each(lambda path: str(reader.get(path).get("last_vault_rotation")), paths)))

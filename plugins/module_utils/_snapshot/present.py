@@ -1,0 +1,32 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Reading of a running cluster's seal records from the start of a snapshot."""
+
+from __future__ import annotations
+
+import contextlib
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import StateScanner, StopReading
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+
+
+def present_state(leader: Client) -> SnapshotContents | None:
+    """Download the start of a snapshot from the leader, and return its seal configuration and encrypted root key.
+
+    Return None if they cannot be read.
+    """
+    contents = SnapshotContents(leader.url)
+
+    def look(piece: bytes) -> None:
+        contents.glance(piece)
+        if contents.provable:  # Records are sorted by name, so all seal records have arrived by now.
+            raise StopReading
+
+    with contextlib.suppress(StopReading, RaftError):
+        leader.download(f"{RAFT}/snapshot", StateScanner(look).feed, only_start=True)
+    return contents if contents.provable else None

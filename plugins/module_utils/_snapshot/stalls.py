@@ -1,0 +1,41 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The ways in which OpenBao and Vault stall after they have accepted a snapshot, and what repairs them. This module does no I/O."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+
+FOLLOWER_WAIT_S = 30.0  # after the leader has opened, for a follower to seal
+SILENCE_S = 60.0  # after the upload, for a leader that does not respond
+BYTES_PER_S = 2_000_000  # A larger snapshot adds time to both.
+
+
+def followers_left_behind(nodes: t.Sequence[Node], leader: str) -> RaftError:
+    """Return the error for followers that another cluster's snapshot has not sealed. They cannot catch up by themselves.
+
+    One without a cluster ID has the snapshot, but missed the log entry after it. One with its old ID has missed the snapshot too.
+    """
+    restart, rejoin = ([node.url for node in nodes if bool(node.cluster_id) == has_id] for has_id in (False, True))
+    steps = []
+    if restart:
+        steps.append(f"{', '.join(restart)} cannot read the restored data yet: restart the server, and unseal it with the snapshot's keys")
+    if rejoin:
+        steps.append(
+            f"{', '.join(rejoin)} has missed the snapshot, and the other servers now reject it: remove it from the cluster, move its data "
+            "aside, and let it join again. The playbook status prints those commands"
+        )
+    return RaftError(f"the snapshot is restored, but {'. Also, '.join(steps)}", restart=restart, rejoin=rejoin, leader=leader)
+
+
+def silent_leader(url: str, seconds: float) -> RaftError:
+    """Return the error for a leader that has accepted a snapshot, and has not responded since."""
+    return RaftError(
+        f"{url} has accepted the snapshot, and has not responded for {seconds:.0f} s. If its log ends with 'stopping raft active node', "
+        "Vault is in a deadlock, and its data is probably unchanged: kill it, start it, unseal it with its own keys, and restore again"
+    )

@@ -1,0 +1,21 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Formatting of tables and lists for messages."""
+
+from __future__ import annotations
+
+import typing as t
+
+
+def aligned(rows: t.Sequence[t.Sequence[str]]) -> list[str]:
+    """Return the lines of a table with aligned columns."""
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
+
+
+def shortened(items: t.Sequence[str], limit: int, separator: str = ", ", last: str = " ") -> str:
+    """Join the first `limit` items. If there are others, add `last` and "and N more"."""
+    more = f"{last}and {len(items) - limit} more" if len(items) > limit else ""
+    return separator.join(items[:limit]) + more

@@ -1,0 +1,124 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: config_export
+short_description: Write the mounts, policies, roles and groups of a cluster into a file
+version_added: 0.4.0
+description:
+  - Writes a YAML file with the variable C(holdfast_config), whose entries M(holdfast.raft.api_objects) can apply to this cluster or to an
+    empty one.
+  - No secret or key is exported. The file and the result list what was left out.
+  - The token needs to read and list all settings, but no secret.
+author:
+  - The holdfast developers (@holdfast)
+requirements:
+  - PyYAML
+extends_documentation_fragment:
+  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+options:
+  path:
+    description: The file to write, with mode 0600. An existing file is replaced only if it is an export that nobody has edited.
+    type: path
+    required: true
+seealso:
+  - module: holdfast.raft.api_objects
+"""
+
+EXAMPLES = r"""
+- name: Export the configuration
+  holdfast.raft.config_export:
+    url: https://10.0.0.1:8200
+    token_file: ~/.holdfast/init.json
+    path: group_vars/holdfast/config.yml
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+exported:
+  description: The paths of the entries in the file.
+  returned: success
+  type: list
+  elements: str
+  sample: [sys/mounts/apps, sys/policies/acl/web]
+left_out:
+  description: The reason for each object that was not exported, by its path.
+  returned: success
+  type: dict
+  sample: {transit/keys/app: keys cannot be exported}
+summary:
+  description: The result as lines of text.
+  returned: success
+  type: list
+  elements: str
+  sample: ["config.yml: 12 entries", "left out: transit/keys/app: keys cannot be exported"]
+"""
+
+import collections
+import os
+import pathlib
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _files, _module
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._export import document
+from ansible_collections.holdfast.raft.plugins.module_utils._export.reading import Reading
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+
+SHOWN_PATHS = 5
+
+
+def _earlier_export(path: str) -> str:
+    """Return the text that an earlier export has left at `path`, or "". Raise RaftError if the file must not or cannot be written."""
+    if not os.path.isdir(os.path.dirname(path)):
+        raise RaftError(f"the directory of {path} does not exist; create it, or name another file")
+    try:
+        text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace") if os.path.exists(path) else ""
+    except OSError as exc:
+        raise RaftError(f"{path} cannot be read: {exc.strerror}") from None
+    if text and not document.is_unedited(text):
+        raise Refused(f"{path} is no export, or has been edited since, so it is not replaced. Name another file, and compare the two")
+    return text
+
+
+def run(module: AnsibleModule) -> dict[str, t.Any]:
+    path = os.path.realpath(module.params["path"])
+    before = _earlier_export(path)
+    with Reader(_module.cluster_of(module).leader()) as reader:
+        export = Reading(reader).take()
+    text = document.render(export)
+    if text != before and not module.check_mode:
+        try:
+            _files.write(path, text.encode())
+        except OSError as exc:
+            raise RaftError(f"{path} cannot be written: {exc.strerror}") from None
+    by_reason = collections.defaultdict(list)
+    for name, reason in export.left_out.items():
+        by_reason[reason].append(name)
+    summary = [f"{path}: {len(export.entries)} entries"]
+    for reason, names in by_reason.items():
+        more = f" and {len(names) - SHOWN_PATHS} more" if len(names) > SHOWN_PATHS else ""
+        summary.append(f"left out: {', '.join(names[:SHOWN_PATHS])}{more}: {reason}")
+    result = {"changed": text != before, "exported": [entry.path for entry in export.entries], "left_out": export.left_out}
+    return {**result, "summary": summary, **({"diff": {"before": before, "after": text}} if module._diff else {})}
+
+
+def main() -> None:
+    options = {"path": {"type": "path", "required": True}}
+    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True)
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()

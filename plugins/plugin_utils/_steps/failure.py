@@ -1,0 +1,40 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The steps that add the errors in the servers' logs to a playbook's failure."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+# A refusal explains itself. These failures do not, because only the server knows their cause.
+UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\d|has not responded|log of that server")
+
+
+def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Return the error (`fault`), and the hosts whose logs may explain it. Without `result`, it is the error of the rescued task."""
+    results = [plan.result, *(plan.hostvars[host].get("ansible_failed_result") or {} for host in plan.initial_hosts)]
+    fault = next((str(result["msg"]) for result in results if result.get("msg")), "The task above has failed")
+    wanted = UNEXPLAINED.search(fault) and plan.variables.flag("holdfast_status_hosts", True)
+    return {"fault": fault, "inspecting": list(plan.initial_hosts) if wanted else []}
+
+
+def fail(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError with the error in `result`, which the step `hosts` has returned, and with the errors in the logs."""
+    raise RaftError(with_logs(plan, plan.result["fault"], plan.result["inspecting"]))
+
+
+def with_logs(plan: Plan, fault: str, inspected: t.Iterable[str]) -> str:
+    """Add the errors that raft_host_info has found in the logs of the hosts `inspected` to the message `fault`."""
+    logged: dict[str, list[str]] = {}
+    for host in inspected:
+        for error in (plan.hostvars[host].get("_hf_host") or {}).get("errors") or ():
+            logged.setdefault(error, []).append(host)
+    quotes = [f"The log of {', '.join(names)} says: {error}" for error, names in logged.items()]
+    return ". ".join([fault.rstrip("."), *quotes]) if quotes else fault

@@ -1,0 +1,113 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The examination of both clusters before a migration. It collects every reason against the move, and changes nothing."""
+
+from __future__ import annotations
+
+import tempfile
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import compatibility, conversion
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import rules
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.audit import AuditMove
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.trial import OpenCopy, Trial
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restore
+
+
+class Examination:
+    """One examination. Raises RaftError if the clusters cannot be examined."""
+
+    def __init__(self, clusters: Clusters, open_copy: OpenCopy) -> None:
+        self._clusters, self._open_copy = clusters, open_copy
+        old, new = clusters.old, clusters.new
+        api = restore.restore(new, clusters.on_new, {})["api"]
+        self._token = {**token_of(new), "token_file": api["token_file"], "token_command": api["token_command"]}
+        infos = [clusters.on_old("raft_info", True, probe=False), clusters.on_new("raft_info", True, probe=False, **self._token)]
+        if fault := rules.cluster_error(old, infos[0]) or rules.cluster_error(new, infos[1]) or rules.version_error(old, new, infos):
+            raise RaftError(fault)
+        self._source, self._target = (info["nodes"][0]["product"] for info in infos)
+        self._refusals: list[str] = []
+        self._said: list[str] = []
+
+    def result(self) -> PlanResult:
+        """Return the lines of the report, and `refusal` with the reasons against the move, or an empty one."""
+        clusters, old, new = self._clusters, self._clusters.old, self._clusters.new
+        facts = self._facts()
+        locked = rules.key_errors(old, new, facts)
+        self._refusals = [*rules.target_errors(new, facts), *locked]
+        report = clusters.check(self._target)
+        if locked:
+            self._said.append("note: the data can be examined only when the new cluster can open it")
+        else:
+            with tempfile.TemporaryDirectory(prefix="holdfast-") as directory:
+                try:
+                    report = self._try(report, directory)
+                except RaftError as exc:
+                    self._refusals.append(f"The trial of the move failed: {exc}")
+        audit = AuditMove.of(old, new, KINDS[self._target], report)
+        reasons = [text.rstrip(".") for text in (*self._refusals, *audit.refusals(), conversion.refusal(report)) if text]
+        return {
+            "said": [
+                f"from {old.name} ({self._source}) to {new.name} ({self._target})",
+                *conversion.describe(report),
+                *self._said,
+                *audit.notes(),
+                "stop all writers first: a write between the last snapshot and the stop of the old cluster does not move",
+            ],
+            "audit_devices": audit.arriving(),
+            "findings": report["findings"],
+            "refusal": ". ".join(reasons),
+        }
+
+    def _facts(self) -> rules.Facts:
+        clusters, seal_key = self._clusters, self._clusters.new.seal_key or None
+        stored = clusters.on_old("raft_info", True, probe=False, token="", token_file=clusters.keys, token_command=[])
+        return rules.Facts(
+            old_proofs=clusters.on_old("raft_keys_info", shares_file=clusters.keys, seal_key_file=seal_key),
+            new_proofs=clusters.on_new("raft_keys_info", seal_key_file=seal_key, **self._token),
+            contents=clusters.on_new("migration_target", **self._token)["contents"],
+            keeps_token=bool(stored.get("members")) or token_of(clusters.old) == token_of(clusters.new),
+        )
+
+    def _try(self, report: conversion.Report, directory: str) -> conversion.Report:
+        """Return the report with what the converter and the trial find. A failure of the trial is added to the refusals."""
+        clusters, snapshot = self._clusters, f"{directory}/old.snap"
+        trial = Trial(clusters, directory, report, self._token)
+        clusters.on_old("raft_snapshot", path=snapshot, allow_ephemeral=True)
+        if converts(self._source, self._target):
+            original, snapshot = snapshot, f"{directory}/new.snap"
+            converted = clusters.convert(original, self._target, dest=snapshot)
+            report = merged(report, {**converted, "findings": [one.entry(report["accepted"]) for one in findings.lost_logins(converted)]})
+            if missing := [entry["name"] for entry in converted["left_behind"] if not entry["accepted"]]:
+                converted = clusters.convert(original, self._target, missing, dest=snapshot)
+            if converted["refusals"]:
+                self._said.append("note: a copy can be compared only when the snapshot can be converted")
+                return report
+        try:
+            found, said = trial.compare(self._open_copy, snapshot, report)
+        except RaftError as exc:
+            self._refusals.append(f"{self._target} has failed on a copy of the old cluster's data: {exc}")
+            return report
+        self._said.append(said)
+        entries = {entry["name"]: entry for entry in (*report["findings"], *(finding.entry(report["accepted"]) for finding in found))}
+        if unused := [name for name in clusters.leave_behind if findings.is_name(name) and name not in entries]:
+            self._said.append(f"note: holdfast_leave_behind accepts differences that were not found: {', '.join(unused)}")
+        return {**report, "findings": list(entries.values())}
+
+
+def converts(source: str, target: str) -> bool:
+    """Return whether a move between these products needs the converter."""
+    return compatibility.needs_conversion(KINDS.get(source), KINDS.get(target))
+
+
+def merged(checked: conversion.Report, converted: conversion.Report) -> conversion.Report:
+    """Combine the reports of migration_check and of the converter. Lists are joined, and otherwise the converter's entries count."""
+    both = [name for name, value in converted.items() if isinstance(value, list) and isinstance(checked.get(name), list)]
+    joined = {name: [*converted[name], *(item for item in checked[name] if item not in converted[name])] for name in both}
+    return {**checked, **converted, **joined}

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+about: the schedule keeps storing snapshots that a drill restores, across shrink, grow, a new CA, a rekey and a seal migration
+outage: .inf
+steps:
+  - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - schedule: 30
+    keep: 0
+  - play: build
+
+  - members: [vault2, vault3]  # vault1 leads, being the first that was built
+  - play: shrink
+  - snapshots: 1
+    kept: 99
+  - play: drill
+    prints: passed
+
+  - hosts: {vault4: bookworm}
+  - play: grow
+  - snapshots: 1
+    kept: 99
+  - play: drill
+    prints: passed
+
+  - play: rotate_certificates
+    variables: {holdfast_rotate: ca_begin}
+  - play: rotate_certificates
+    variables: {holdfast_rotate: ca_switch}
+  - play: rotate_certificates
+    variables: {holdfast_rotate: ca_finish}
+  - snapshots: 1
+    kept: 99
+  - play: drill
+    prints: passed
+
+  - play: rekey
+  - snapshots: 1
+    kept: 99
+  - play: drill
+    prints: passed
+
+  - variables: {holdfast_seal: {static: {}}}
+  - play: build
+  - snapshots: 1
+    kept: 99
+  - play: drill
+    prints: passed
+  - play: status

@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The checks that CI skips, divided into parts. Tests, scenarios and fuzz targets are listed again in each run."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import typing as t
+
+import yaml
+
+from tools import live_server
+from tools.release import checks
+
+ROOT = checks.ROOT
+PYTEST = (sys.executable, "-m", "pytest", "-q", "-rfEs", "--tb=short", "-p", "no:cacheprovider")
+TESTS = ("tests/live", "tests/playbooks", "tests/unit")
+SEQUENCES = "tests/playbooks/test_sequences.py"
+# A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are independent.
+CASES_PER_PART = {"test_migrate": 3, "test_sequences": 6, "test_drill": 20}
+SIMULATED_SEEDS, SEEDS_PER_PART = 500, 250
+FUZZ_SECONDS = 900
+
+
+class CannotList(Exception):
+    """The parts of a gate cannot be determined. The message says why."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Part:
+    """A command that takes at most 20 minutes."""
+
+    name: str  # GATE or GATE/PART
+    command: tuple[str, ...] = ()
+    directory: str = "."
+    environment: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    source: str = ""  # The test file or scenario, if the part has only one.
+    against: str = ""  # The other product that it tests. A pass counts only for that one.
+    concurrent: bool = False  # It uses its own files and ports, and a busy machine does not change its result.
+    lacks: str = ""  # The reason why it cannot run on this machine.
+
+    @property
+    def gate(self) -> str:
+        return self.name.partition("/")[0]
+
+
+@functools.cache
+def version_of(program: str) -> str:
+    """Return the name and version of an OpenBao or Vault binary, such as "Vault v2.0.1", or "" if `program` is empty."""
+    if not program:
+        return ""
+    try:
+        said = subprocess.run([program, "version"], capture_output=True, text=True, check=True).stdout
+    except (OSError, subprocess.CalledProcessError) as exc:
+        raise CannotList(f"{program} does not print its version ({exc}). Set BAO_BIN to an OpenBao or Vault binary") from None
+    return " ".join(said.split()[:2]).rstrip(",")
+
+
+def collect(*arguments: str, directory: str = ".", **environment: str) -> dict[str, list[str]]:
+    """Return the IDs of the test cases that pytest selects, by file."""
+    command = [*PYTEST, "--collect-only", *arguments]
+    done = subprocess.run(command, cwd=ROOT / directory, env={**os.environ, **environment}, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise CannotList(f"pytest cannot collect {' '.join(arguments)}:\n{done.stdout[-3000:]}{done.stderr[-1000:]}")
+    found: dict[str, list[str]] = {}
+    for case in re.findall(r"(?m)^\S+\.py::.+$", done.stdout):
+        found.setdefault(case.partition("::")[0], []).append(case)
+    return found
+
+
+def divide(prefix: str, files: t.Mapping[str, list[str]], size: int = 0) -> t.Iterator[tuple[str, str, tuple[str, ...]]]:
+    """Yield the name, the file and the cases of each part. `size` limits the number of cases in a part of any file."""
+    for file, cases in files.items():
+        stem = pathlib.Path(file).stem
+        step = size or CASES_PER_PART.get(stem) or len(cases)
+        for number, first in enumerate(range(0, len(cases), step), 1):
+            suffix = f"-{number}" if step < len(cases) else ""
+            yield f"{prefix}{stem.removeprefix('test_')}{suffix}", file, tuple(cases[first : first + step])
+
+
+def marked(prefix: str, markers: str, *paths: str, program: str = "") -> list[Part]:
+    """Return the parts for the collection's tests with these markers. `program` becomes BAO_BIN."""
+    return concurrent(prefix, collect("-m", markers, *paths, BAO_BIN=program), program)
+
+
+def concurrent(prefix: str, files: t.Mapping[str, list[str]], program: str = "") -> list[Part]:
+    environment = {"BAO_BIN": program} if program else {}
+    return [
+        Part(name, (*PYTEST, *cases), environment=environment, source=file, against=version_of(program), concurrent=True)
+        for name, file, cases in divide(prefix, files)
+    ]
+
+
+def check(name: str, *arguments: str, **more: t.Any) -> Part:
+    """Return a part that runs a check of tools/release/checks.py. The arguments default to the gate's name."""
+    return Part(name, (sys.executable, "-m", "tools.release.checks", *(arguments or (name,))), **more)
+
+
+def of_node(name: str, module: str, *arguments: object, **environment: str) -> Part:
+    return Part(name, (sys.executable, "-m", module, *map(str, arguments)), "node", environment)
+
+
+def plays() -> list[Part]:
+    """Return the tests marked `gate`. CI's tests in the same file run too, because they may prepare its cluster."""
+    files = collect("-m", "gate and not live", f"--ignore={SEQUENCES}", *TESTS)
+    ordered = [file for file in files if pathlib.Path(file).stem not in CASES_PER_PART]
+    return concurrent("plays/", {**files, **collect("-m", "not live", *ordered)})
+
+
+def live() -> list[Part]:
+    """Return all live tests, including those of CI, which runs them only with Vault."""
+    if not (program := live_server.program()):
+        return [Part("live", lacks=live_server.NONE)]
+    return marked("live/", "live", f"--ignore={SEQUENCES}", *TESTS, program=program)
+
+
+def sequences() -> list[Part]:
+    parts = marked("sequences/holdfast-", "not live", SEQUENCES)
+    found = {version_of(program).split()[0].lower(): program for program in (live_server.vault(), os.environ.get("BAO_BIN")) if program}
+    for product, source in (("vault", "micromamba or conda"), ("openbao", "BAO_BIN")):
+        if product in found:
+            parts += marked(f"sequences/{product}-", "live", SEQUENCES, program=found[product])
+        else:
+            parts.append(Part(f"sequences/{product}", source=SEQUENCES, lacks=f"it needs {source}"))
+    return [dataclasses.replace(part, name=part.name.replace("-sequences-", "-")) for part in parts]
+
+
+def hosts() -> list[Part]:
+    parts = []
+    for path in sorted((ROOT / "tests" / "hosts" / "scenarios").glob("*.yml")):
+        scenario = yaml.safe_load(path.read_text())
+        if not scenario.get("ci"):
+            needs_program = "service" in scenario or any(step.get("release") in ("live", "older") for step in scenario["steps"])
+            against = version_of(live_server.program()) if needs_program else ""
+            command = (sys.executable, "-m", "hosts", path.stem)
+            parts.append(Part(f"hosts/{path.stem}", command, "tests", source=str(path.relative_to(ROOT)), against=against))
+    return parts
+
+
+def clients() -> list[Part]:
+    against = " ".join(version_of(os.environ.get(name, "")) for name in ("BAO_BIN", "CLIENTS_SERVER")).rstrip()
+    files = {str(path.relative_to(ROOT)): path.stem.removeprefix("test_") for path in sorted(ROOT.glob("tests/clients/test_*.py"))}
+    own_gate = (checks.SIGN_IN_TESTS, checks.TERRAFORM_TESTS)
+    return [check(f"clients/{name}", "clients", file, source=file, against=against) for file, name in files.items() if file not in own_gate]
+
+
+def faults() -> list[Part]:
+    cases = collect("tests/chaos", directory="node", HOLDFAST_FAULTS="long")
+    tests = [of_node(name, *PYTEST[2:], *some, HOLDFAST_FAULTS="long") for name, _file, some in divide("faults/", cases, size=4)]
+    return [*tests, of_node("faults/million_writes", "tests.raft.kills", 1_000_000)]
+
+
+def attack() -> list[Part]:
+    targets = sorted(path.stem for path in ROOT.glob("node/tests/fuzz/targets/[a-z]*.py"))
+    floods = divide("attack/", collect("tests/fuzz/test_floods.py", directory="node"), size=8)
+    return [
+        *(of_node(name, *PYTEST[2:], *cases, HOLDFAST_ATTACK="long") for name, _file, cases in floods),
+        *(of_node(f"attack/{target}", "tests.fuzz", FUZZ_SECONDS, target) for target in targets),
+    ]
+
+
+def sim() -> list[Part]:
+    ranges = [(first, first + SEEDS_PER_PART - 1) for first in range(1, SIMULATED_SEEDS, SEEDS_PER_PART)]
+    return [of_node(f"sim/{first}-{last}", "tests.sim", first, last) for first, last in ranges]
+
+
+def single(name: str) -> t.Callable[[], list[Part]]:
+    return lambda: [check(name)]
+
+
+# The short gates come first.
+GATES: dict[str, t.Callable[[], list[Part]]] = {
+    **{name: single(name) for name in ("licences", "ee", "importer", "site", "ui", "terraform", "molecule", "integration", "units")},
+    "sanity": lambda: [check("sanity/artefact", "sanity-artefact"), check("sanity/checkout", "sanity-checkout")],
+    "core": lambda: [check(f"core/{version}", "core", version) for version in checks.CORES],
+    "awx": lambda: [check(name, "awx", *cases) for name, _file, cases in divide("awx/", collect("tests/awx"), size=1)],
+    "demo": lambda: [Part(f"demo/{mode}", (sys.executable, "tools/demo.py", mode), concurrent=True) for mode in ("raft", "ha_storage")],
+    "clients": clients,
+    "plays": plays,
+    "live": live,
+    "hosts": hosts,
+    "sequences": sequences,
+    "kubernetes": lambda: [of_node("kubernetes", *PYTEST[2:], "tests/unit/discovery/test_k8s.py")],
+    "sim": sim,
+    "mutants": lambda: [of_node("mutants", "tests.sim.mutants")],
+    "faults": faults,
+    "attack": attack,
+}
+
+
+def select(names: t.Sequence[str]) -> list[Part]:
+    """Return the parts of the named gates, and the parts that are named themselves. Without names, return all parts."""
+    names = ["sanity/checkout" if name == "sanity-checkout" else name for name in names] or list(GATES)
+    gates = dict.fromkeys(name.partition("/")[0] for name in names)
+    if unknown := [gate for gate in gates if gate not in GATES]:
+        raise CannotList(f"there is no gate {unknown[0]}; there are {', '.join(GATES)}")
+    parts = [part for gate in gates for part in GATES[gate]()]
+    for name in names:
+        if not any(is_named(part, name) for part in parts):
+            others = ", ".join(part.name for part in parts if part.gate == name.partition("/")[0])
+            raise CannotList(f"there is no part {name}; there are {others}")
+    return [part for part in parts if any(is_named(part, name) for name in names)]
+
+
+def is_named(part: Part, name: str) -> bool:
+    """Return whether `name` is that of the part or of its gate. `live/migrate` also names `live/migrate-1`."""
+    return name in (part.name, part.gate, re.sub(r"-\d+$", "", part.name))
