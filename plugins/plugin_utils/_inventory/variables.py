@@ -143,6 +143,12 @@ SETTINGS = {
         f"{CHANGE}, drill",
         "the file is not verified",
     ),
+    "holdfast_firewall": Setting(
+        "bool",
+        "Open the servers' ports on hosts where firewalld or ufw is active. `false` leaves the firewall alone.",
+        f"{BUILD}, shrink, clean, recover_quorum",
+        "true for a new cluster; an existing one gets a warning",
+    ),
     "holdfast_seal": Setting(
         "dict",
         "Auto-unseal: the seal type with the settings of the server's `seal` block, such as "
@@ -357,6 +363,7 @@ ADDED_AFTER_0_2 = (
     "holdfast_local_dir",
     "holdfast_config",
     "holdfast_export_file",
+    "holdfast_firewall",
     "holdfast_certificate_days",
     "holdfast_data_dir",
     "holdfast_drill_host",
