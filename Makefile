@@ -142,6 +142,8 @@ check-collection:
 	PYTHONPATH=build $(BIN)/lint-imports --no-cache
 	cd tests && ../$(BIN)/mypy --strict --ignore-missing-imports -p hosts
 	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
+	@# _export runs only on the controller.
+	vermin -t=3.8- --no-tips --violations -q --exclude-regex /_export/ plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
 	yamllint -s .
 	ansible-lint --offline
 	antsibull-changelog lint

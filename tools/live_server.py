@@ -73,6 +73,11 @@ def seaweedfs() -> str:
     return from_conda_forge(PLACE.with_name("seaweedfs"), "weed", f"seaweedfs={SEAWEEDFS}") if _conda() else ""
 
 
+def oldest_python() -> str:
+    """Return the path of Python 3.8, the oldest that hosts may have, or "" if there is no micromamba or conda to install it."""
+    return from_conda_forge(PLACE.with_name("python-3.8"), "python3.8", "python=3.8") if _conda() else ""
+
+
 def _conda() -> str:
     return shutil.which("micromamba") or shutil.which("conda") or ""
 

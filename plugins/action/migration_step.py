@@ -62,10 +62,7 @@ def _open_copy(action: ActionModule, task_vars: Values, clusters: Clusters, snap
     for package in host.lacks("bwrap"):
         if new.check_mode:
             raise Refused(f"{name} lacks the package {package}, which only a run without --check installs")
-        try:
-            host.install(package)
-        except RaftError as exc:
-            raise Refused(str(exc)) from None
+        host.install(package)
     sources = {
         "shares_file": clusters.keys,
         "shares_command": [],

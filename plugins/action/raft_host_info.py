@@ -10,6 +10,7 @@ from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 
 MAX_ERROR_LENGTH = 200
 
@@ -20,7 +21,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         try:
-            found: Values = self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars)
+            found = explain_old_python(self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars))
         except AnsibleError as exc:
             found = {"failed": True, "msg": str(exc)}
         if not found.get("failed"):

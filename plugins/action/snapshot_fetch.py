@@ -21,7 +21,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.snapshot_fetch import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import install_package
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
+from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -63,4 +64,4 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             "now": time.time(),  # A new host whose clock is behind would ignore the newest snapshots.
         }
         arguments = {**options, "schedule": {"to": options["schedule"]["to"]}, "_given": json.dumps(given)}
-        return dict(self._execute_module("holdfast.raft.snapshot_fetch", arguments, task_vars=task_vars))
+        return explain_old_python(self._execute_module("holdfast.raft.snapshot_fetch", arguments, task_vars=task_vars))

@@ -18,7 +18,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.snapshot_job import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, run_module, use_controller, with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import install_package, pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
+from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
 
 POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
 NO_TOKEN_YET = "a sealed server got no snapshot job. After unsealing, run the playbook holdfast.raft.snapshot_schedule"
@@ -68,7 +70,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _call(self, options: Values, given: Values, task_vars: Values) -> Values:
         arguments = {name: value for name, value in options.items() if value is not None}
-        return dict(self._execute_module("holdfast.raft.snapshot_job", {**arguments, "_given": json.dumps(given)}, task_vars=task_vars))
+        return explain_old_python(
+            self._execute_module("holdfast.raft.snapshot_job", {**arguments, "_given": json.dumps(given)}, task_vars=task_vars)
+        )
 
     def _new_token(self, api: Values, task_vars: Values) -> str:
         """Create the job's token from the controller, so that the operator's token never reaches the host."""

@@ -15,7 +15,6 @@ import time
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
-from ansible.module_utils.common.parameters import remove_values
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import RATE_LIMIT_TIMEOUT_S, Settings
@@ -257,7 +256,9 @@ def cluster_of(module: AnsibleModule) -> Cluster:
 
 def warn(module: AnsibleModule, text: str) -> None:
     """Emit a warning with secrets masked. Ansible itself only masks results."""
-    module.warn(remove_values(text, module.no_log_values))
+    for secret in sorted(filter(None, map(str, module.no_log_values)), key=len, reverse=True):
+        text = text.replace(secret, "********")
+    module.warn(text)
 
 
 def changes(before: t.Mapping[str, t.Any], after: t.Mapping[str, t.Any]) -> dict[str, t.Any]:

@@ -10,6 +10,7 @@ has the libraries loaded already. It still isolates the module's environment, wo
 
 from __future__ import annotations
 
+import functools
 import importlib
 import json
 import os
@@ -20,11 +21,9 @@ import typing as t
 
 from ansible import constants
 from ansible.module_utils import basic
-from ansible.module_utils.common import json as ansible_json
+from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 from ansible.release import __version__
-from ansible.utils import unsafe_proxy
-from ansible.vars import clean
 
 Values = t.Dict[str, t.Any]
 
@@ -38,22 +37,59 @@ PACKAGES = {
     "ansible.legacy": "ansible.modules",
     "holdfast.raft": "ansible_collections.holdfast.raft.plugins.modules",
 }
+SWITCH = "HOLDFAST_FORK"
+JSON, CLEAN, UNSAFE = "ansible.module_utils.common.json", "ansible.vars.clean", "ansible.utils.unsafe_proxy"
+INTERNAL = "ansible.module_utils._internal"
+# The private and optional names that a fork needs. They are looked up late, so that a missing one only turns the fork off.
+NEEDED = [
+    "os:memfd_create",
+    "ansible.module_utils.basic:_ANSIBLE_ARGS",
+    "ansible.plugins.action:ActionBase._update_module_args",
+    "ansible.plugins.action:ActionBase._compute_environment_string",
+    "ansible.plugins.action:ActionBase._parse_returned_data",
+]
+if TYPED_RESULTS:
+    NEEDED += ["ansible.module_utils.basic:_ANSIBLE_PROFILE", f"{INTERNAL}:is_controller"]
+    NEEDED += [f"{JSON}:get_module_encoder", f"{JSON}:Direction.CONTROLLER_TO_MODULE"]
+else:
+    NEEDED += [f"{JSON}:AnsibleJSONEncoder", f"{UNSAFE}:wrap_var"]
+if CORE >= (2, 21):
+    NEEDED += [f"ansible._internal._task:UnifiedTaskResult.{name}" for name in ("remove_internal_keys", "as_result_dict")]
+else:
+    NEEDED += [f"{CLEAN}:remove_internal_keys"]
+
+
+def can_fork() -> bool:
+    """Return whether this controller can run modules in forks, and the operator has not turned that off.
+
+    Only Linux is known to allow network calls in a fork. ANSIBLE_KEEP_REMOTE_FILES asks for the packed module.
+    """
+    wanted = boolean(os.environ.get(SWITCH) or True, strict=False) and not constants.DEFAULT_KEEP_REMOTE_FILES
+    return bool(wanted and sys.platform == "linux" and CORE <= NEWEST_TESTED_CORE and all(map(_exists, NEEDED)))
+
+
+def _exists(name: str) -> bool:
+    module, _colon, attributes = name.partition(":")
+    try:
+        functools.reduce(getattr, attributes.split("."), importlib.import_module(module))
+    except (ImportError, AttributeError):
+        return False
+    return True
 
 
 def fork_modules(action: ActionBase) -> None:
     """Make `action` run its modules in forks, if that is possible. They must be meant for the controller's Python and user.
 
     This holds only for the action's current connection. If the action returns to its host's connection, modules run on that host again.
-
-    Only Linux is known to allow network calls in a fork. ANSIBLE_KEEP_REMOTE_FILES asks for the packed module, so it turns this off.
     """
     connection, usual = action._connection, action._execute_module
+    # Temporary files then go below HOME. Ansible would use the account's own home directory, which a container may lack.
+    connection._remote_is_local = True
 
     def execute(*arguments: t.Any, **options: t.Any) -> t.Any:
         return _execute_module(action, *arguments, **options) if action._connection is connection else usual(*arguments, **options)
 
-    usable = sys.platform == "linux" and CORE <= NEWEST_TESTED_CORE
-    if usable and not (constants.DEFAULT_KEEP_REMOTE_FILES or action._task.async_val):
+    if can_fork() and not action._task.async_val:
         action._execute_module = execute
 
 
@@ -116,11 +152,12 @@ def _run(name: str, request: bytes) -> None:
     if TYPED_RESULTS:
         basic._ANSIBLE_PROFILE = PROFILE
         # On the controller, warnings would go to the worker's queue instead of into the result.
-        sys.modules["ansible.module_utils._internal"].is_controller = False  # type: ignore[attr-defined]
+        sys.modules[INTERNAL].is_controller = False  # type: ignore[attr-defined]
     module.main()
 
 
 def _encode(request: Values) -> bytes:
+    ansible_json = sys.modules[JSON]
     if TYPED_RESULTS:
         return json.dumps(request, cls=ansible_json.get_module_encoder(PROFILE, ansible_json.Direction.CONTROLLER_TO_MODULE)).encode()
     return json.dumps(request, cls=ansible_json.AnsibleJSONEncoder, vault_to_text=True).encode()
@@ -132,8 +169,8 @@ def _decode(action: ActionBase, process: Values) -> Values:
     if not isinstance(result, dict):  # ansible-core 2.21 and later
         result.remove_internal_keys()
         return t.cast(Values, result.as_result_dict(for_round_trip=True))
-    clean.remove_internal_keys(result)
-    return t.cast(Values, result if TYPED_RESULTS else unsafe_proxy.wrap_var(result))
+    sys.modules[CLEAN].remove_internal_keys(result)
+    return t.cast(Values, result if TYPED_RESULTS else sys.modules[UNSAFE].wrap_var(result))
 
 
 def _text(stream: t.BinaryIO) -> str:

@@ -2,19 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Helpers for action plugins that bring programs to a host: our own as Python zip applications, and others as packages."""
+"""Packing of our own programs for the hosts, as Python zip applications."""
 
 from __future__ import annotations
 
 import io
 import pathlib
 import re
-import typing as t
 import zipfile
-
-from ansible.plugins.action import ActionBase
-
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 PACKAGE = "ansible_collections.holdfast.raft.plugins.module_utils"
 SOURCES = pathlib.Path(__file__).resolve().parents[1] / "module_utils"
@@ -41,24 +36,3 @@ def pack(module: str, *others: str) -> bytes:
         for name, text in sorted(files.items()):
             archive.writestr(zipfile.ZipInfo(name), text)
     return packed.getvalue()
-
-
-def install_package(action: ActionBase, task_vars: t.Mapping[str, t.Any], name: str) -> None:
-    """Install a package on the action's host with the host's package manager. Raise RaftError if that fails."""
-    task = action._task.copy()
-    task.args = {"name": name, "state": "present", "update_cache": True}
-    task.environment = [*(task.environment or ()), {"NEEDRESTART_SUSPEND": "1"}]  # Restarting every server at once would seal the cluster.
-    package = action._shared_loader_obj.action_loader.get(
-        "ansible.builtin.package",
-        task=task,
-        connection=action._connection,
-        play_context=action._play_context,
-        loader=action._loader,
-        templar=action._templar,
-        shared_loader_obj=action._shared_loader_obj,
-    )
-    result = package.run(task_vars=dict(task_vars))
-    if result.get("failed"):
-        raise RaftError(
-            f"the package {name} is needed on this host and cannot be installed: {result.get('msg')}. Install it, and run again"
-        )

@@ -20,11 +20,13 @@ import typing as t
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import host
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import host, limits
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import install_package, pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
+from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
 
 PACKAGES = {"bwrap": "bubblewrap", "rclone": "rclone"}
 
@@ -34,7 +36,7 @@ class SandboxHost:
 
     def __init__(self, action: ActionBase, task_vars: Values, **arguments: object) -> None:
         self._action, self._task_vars = action, task_vars
-        found = action._execute_module("holdfast.raft.raft_drill", arguments, task_vars=task_vars)
+        found = explain_old_python(action._execute_module("holdfast.raft.raft_drill", arguments, task_vars=task_vars))
         action._remove_tmp_path(action._connection._shell.tmpdir)
         if found.get("failed"):
             raise Refused(" ".join(str(found.get("module_stderr") or found.get("msg")).split())[-400:])
@@ -62,8 +64,7 @@ class SandboxHost:
         with contextlib.suppress(ValueError, IndexError):
             if done["rc"] == 0:
                 return dict(json.loads(done["stdout"].strip().splitlines()[-1]))
-        reason = "".join(done["stderr"].strip().splitlines()[-1:]) or "it was killed, possibly for lack of memory"
-        raise RaftError(f"the drill's program ended with status {done['rc']}: {reason}")
+        raise limits.early_end("the drill's program", done["rc"], done["stderr"])
 
 
 def _mapped(path: str, stack: contextlib.ExitStack) -> mmap.mmap | bytes:

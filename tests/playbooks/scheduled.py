@@ -32,7 +32,7 @@ class ScheduledJob:
 
     def __init__(self, server: SingleServer, home: pathlib.Path, schedule: dict[str, t.Any], cluster: str = "holdfast") -> None:
         self.server, self.home, self.schedule, self.cluster = server, home, schedule, cluster
-        self.path = os.environ["PATH"]
+        self.path, self.python = os.environ["PATH"], sys.executable
         (home / "state").mkdir(parents=True)
         (home / "job.pyz").write_bytes(pack("_backup.job"))
         policy = (ROOT / "playbooks" / "files" / "policies" / "snapshot.hcl").read_text()
@@ -48,7 +48,7 @@ class ScheduledJob:
         time.sleep(1.01 - time.time() % 1)  # Names have a resolution of one second.
         if snapshot:
             (self.home / job.REQUEST).write_text(json.dumps({"made": int(time.time()), "snapshot": True}))
-        return [sys.executable, "-I", "-S", str(self.home / "job.pyz"), str(self.home)]
+        return [self.python, "-I", "-S", str(self.home / "job.pyz"), str(self.home)]
 
     def run(self, snapshot: bool = False, fails: bool = False) -> str:
         """Run the job once, and return its output."""

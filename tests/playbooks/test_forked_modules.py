@@ -73,7 +73,7 @@ def results(place: pathlib.Path, **environment: str) -> tuple[dict, str]:
 
 def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
     forked, output = results(tmp_path)
-    packed, _output = results(tmp_path, ANSIBLE_KEEP_REMOTE_FILES="1")
+    packed, _output = results(tmp_path, HOLDFAST_FORK="0")
     assert "ansible-playbook" in forked.pop("process")["stdout"]
     assert "AnsiballZ" in packed.pop("process")["stdout"]
     assert forked == packed
@@ -85,6 +85,12 @@ def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
     assert not (tmp_path / "made").exists()
     assert SECRET not in json.dumps(forked)
     assert SECRET not in "".join(line for line in output.splitlines() if "play.yml" not in line and '"hosts"' not in line)
+
+
+def test_the_controller_needs_no_home_directory_of_its_account(tmp_path: pathlib.Path) -> None:
+    """Ansible puts a host's temporary files into that directory."""
+    run(tmp_path, {"tasks": [TASKS["copy"]]}, ANSIBLE_REMOTE_TMP="/dev/null/tmp")
+    assert (tmp_path / "file").read_text() == "text"
 
 
 def test_the_snapshot_job_is_installed_on_the_host_after_the_controller_made_its_token(tmp_path: pathlib.Path) -> None:

@@ -15,6 +15,7 @@ import ssl
 import typing as t
 from urllib.parse import urlsplit
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import PARTIAL_CHAIN
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, Sealed, Unreachable
 
 CHUNK = 1 << 18
@@ -80,7 +81,7 @@ class Api:
         connection.connect()
         if secure:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
+            context.verify_flags |= PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
             if self.ca:
                 context.load_verify_locations(cadata=self.ca)
             else:

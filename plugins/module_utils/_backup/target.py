@@ -25,6 +25,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
 
 ACCOUNT = "holdfast-snapshot"  # The snapshot job runs as this account.
 PR_SET_PDEATHSIG = 1
@@ -133,10 +134,8 @@ class Target:
     ) -> None:
         """Run rclone and pass its output to `write`. The credentials are in its environment, which other accounts cannot read."""
         inherited = {name: os.environ[name] for name in ("PATH", "HOME", "TMPDIR") if name in os.environ}
-        identity: dict[str, t.Any] = {}
         if account := _job_account():
-            user, group, inherited["HOME"] = account.pw_uid, account.pw_gid, account.pw_dir
-            identity = {"user": user, "group": group, "extra_groups": os.getgrouplist(ACCOUNT, group), "cwd": "/"}
+            inherited["HOME"] = account.pw_dir
         with contextlib.ExitStack() as stack:
             errors = stack.enter_context(tempfile.TemporaryFile())
             try:
@@ -146,8 +145,8 @@ class Target:
                     stdin=subprocess.DEVNULL,
                     stdout=subprocess.PIPE,
                     stderr=errors,
-                    preexec_fn=_end_with_parent(),
-                    **identity,
+                    preexec_fn=_preparation(account),
+                    cwd="/" if account else None,
                 )
             except FileNotFoundError:
                 raise RaftError("rclone is not installed; install the package rclone") from None
@@ -180,11 +179,14 @@ def _job_account() -> pwd.struct_passwd | None:
     return None
 
 
-def _end_with_parent() -> t.Callable[[], None]:
-    """Return a function for a new process to call, so that it is killed when this process ends."""
+def _preparation(account: pwd.struct_passwd | None) -> t.Callable[[], None]:
+    """Return a function for a new process to call, so that it runs under `account` and is killed when this process ends."""
     prctl, parent = ctypes.CDLL(None).prctl, os.getpid()
+    switch = switch_to(account.pw_uid, account.pw_gid) if account else None
 
     def setup() -> None:
+        if switch:
+            switch()  # This comes first, because it clears the signal.
         prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
         if os.getppid() != parent:
             os._exit(1)

@@ -31,6 +31,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import t
 
 SETTINGS_ROOT, STATE_ROOT = f"/etc/{ACCOUNT}", f"/var/lib/{ACCOUNT}"
 PROGRAM = "job.pyz"
+SYSTEM_PYTHON = "/usr/bin/python3"
+RUNS_THE_JOB = "import ctypes, http.client, ssl, sys, tarfile; sys.exit(sys.version_info < (3, 8))"
 PUBLIC_FILE, PUBLIC_DIRECTORY = Owner("root", "root", 0o644), Owner("root", "root", 0o755)
 PRIVATE_FILE, PRIVATE_DIRECTORY = Owner("root", ACCOUNT, 0o640), Owner("root", ACCOUNT, 0o750)
 SHORTEST_TIME_LIMIT_S = 3600
@@ -47,6 +49,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=oneshot
 User={account}
+SyslogIdentifier={account}-{name}
 Environment=HOME={state}
 ExecStart={python} -I {settings}/{program} {settings}
 TimeoutStartSec={time_limit}
@@ -138,7 +141,7 @@ class Timer:
         finally:
             os.unlink(request)
         if status:
-            reason = text_of(f"{self.state}/{job.ERROR}")[:1000] or f"see journalctl -u {service}"
+            reason = text_of(f"{self.state}/{job.ERROR}")[:1000] or self._crash(service)
             raise RaftError(f"the snapshot job is installed, but fails: {reason}. Correct that, and run again")
 
     def remove(self, urls: t.Sequence[str], ends_schedule: bool) -> list[str]:
@@ -167,6 +170,20 @@ class Timer:
                     self.changes.no_account(ACCOUNT, STATE_ROOT)
         return warnings
 
+    def _crash(self, service: str) -> str:
+        """Return the last line that the job wrote to the journal, if it ended without recording an error."""
+        command = ["journalctl", "--quiet", "--output=cat", "--lines=1", "--since=-1min", f"--identifier={self.unit}"]
+        line = self._module.run_command(command)[1].strip()[:300] if self._module.get_bin_path("journalctl") else ""
+        return f"{line} (see journalctl -u {service})" if line else f"see journalctl -u {service}"
+
+    def _python(self) -> str:
+        """Return the job's interpreter. The system's is preferred, because its path outlasts an upgrade of the distribution."""
+        own = os.path.realpath(sys.executable)
+        suitable = os.path.realpath(SYSTEM_PYTHON) == own or (
+            os.access(SYSTEM_PYTHON, os.X_OK) and not self._module.run_command([SYSTEM_PYTHON, "-I", "-c", RUNS_THE_JOB])[0]
+        )
+        return SYSTEM_PYTHON if suitable else own
+
     def _installed(self) -> job.Settings | None:
         try:
             return job.Settings.read(pathlib.Path(self._settings))
@@ -187,7 +204,7 @@ class Timer:
         service = SERVICE.format(
             name=self._name,
             account=ACCOUNT,
-            python=_quoted(os.path.realpath(sys.executable)),
+            python=_quoted(self._python()),
             settings=self._settings,
             state=self.state,
             program=PROGRAM,

@@ -19,6 +19,7 @@ import pathlib
 import resource
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import typing as t
@@ -39,7 +40,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 # The Python code that loads this program from standard input. Its argument is the size of the zip application.
 START = (
-    "import os, sys; program = open(os.memfd_create('drill'), 'w+b'); program.write(sys.stdin.buffer.read(int(sys.argv[1]))); "
+    "import os, sys, tempfile; "
+    "program = open(os.memfd_create('drill'), 'w+b') if hasattr(os, 'memfd_create') else tempfile.TemporaryFile(); "
+    "program.write(sys.stdin.buffer.read(int(sys.argv[1]))); "
     f"program.flush(); sys.path.insert(0, '/proc/self/fd/%d' % program.fileno()); from {__name__} import main; main(program)"
 )
 HEARTBEAT_S = 0.5
@@ -129,6 +132,10 @@ class Drill:
         if order.key_error or not order.shares:
             raise Refused(order.key_error or "the controller has no readable unseal or recovery keys. Set holdfast_shares_file")
         keys = seal_keys_for(contents.seal_key_id, order.seal_keys) if contents.seal_type == "static" else {}
+        if not sandbox.can_execute(order.program):  # It gets a copy of a program that only the server's account may run.
+            self._files[sandbox.SERVER] = os.fdopen(os.open(order.program, os.O_RDONLY), "rb")
+            places = [place for place in order.places if place != order.program]
+            order = dataclasses.replace(order, program=f"{sandbox.HOME}/{sandbox.SERVER}", places=places)
         way_out = relay.Relay(service) if service else None
         seal, channel = service.seal(relay.URL) if service else {}, way_out.channel if way_out else 0
         found = sandbox.run(dataclasses.replace(order, schedule=None, seal_keys=keys, seal=seal, relay=channel), self._files)
@@ -164,7 +171,10 @@ def _key(value: str) -> str:
 
 
 def _anonymous_file() -> t.BinaryIO:
-    return os.fdopen(os.memfd_create("drill"), "w+b")
+    """Return a file in memory that has no name. Some builds of Python lack memfd_create."""
+    if hasattr(os, "memfd_create"):
+        return os.fdopen(os.memfd_create("drill"), "w+b")
+    return t.cast(t.BinaryIO, tempfile.TemporaryFile(dir="/dev/shm"))
 
 
 def _copy(source: t.BinaryIO, target: t.BinaryIO, size: int) -> str:
@@ -205,8 +215,10 @@ def main(program: t.BinaryIO) -> None:
         drill = Drill(order, program, report)
         drill.run(source)
         more = {"result": drill.result} if drill.result else {}
-    except (RaftError, OSError) as exc:
+    except RaftError as exc:
         report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, order.hidden(str(exc))
+    except OSError as exc:
+        report.verdict, report.reason = REFUSED, order.hidden(f"this host cannot run it: {exc}. Correct that, or set holdfast_drill_host")
     report.total_seconds = round(time.monotonic() - began, 1)
     while source.read(CHUNK):
         pass  # Ansible would report a lost connection if it could not send everything.

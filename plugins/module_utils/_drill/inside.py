@@ -23,10 +23,10 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import relay
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import limits, relay
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Contents, Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.sandbox import SNAPSHOT
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.sandbox import SERVER, SNAPSHOT
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.server import LOG, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import release
@@ -64,6 +64,8 @@ def drill(order: Order, found: dict[str, t.Any]) -> None:
     if order.package:
         try:
             found["upgrade"] = _rehearse(order, server, contents)
+        except Refused as exc:
+            raise Refused(f"the snapshot is good, but the upgrade to {order.package} could not be rehearsed: {exc}") from None
         except RaftError as exc:
             raise RaftError(f"the snapshot is good, but the upgrade to {order.package} failed on it: {exc}. Do not upgrade") from None
 
@@ -85,7 +87,7 @@ def _install(order: Order) -> str:
         command = [order.python, "-I", "install.py", home, "new", "--archive", order.package]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         if done.returncode:
-            raise RaftError(" ".join(done.stderr.split())[-300:])
+            raise limits.judged(" ".join(done.stderr.split())[-300:])
         program = f"{home}/current/bin/{HOLDFAST.program}"
     else:
         release.read(order.package, home)
@@ -113,6 +115,8 @@ def main(work: t.Callable[[Order, dict[str, t.Any]], None] = drill) -> None:
     limit.daemon = True
     limit.start()
     _discard_syslog()
+    if os.path.exists(SERVER):
+        os.chmod(SERVER, 0o700)
     if order.relay:
         relay.listen(order.relay)
     found: dict[str, t.Any] = {}

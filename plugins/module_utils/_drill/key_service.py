@@ -16,6 +16,7 @@ import time
 import typing as t
 from urllib.parse import quote, urlsplit
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import PARTIAL_CHAIN
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import aws
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
@@ -173,7 +174,7 @@ def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tl
 
 def _context(tls: t.Mapping[str, str]) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
+    context.verify_flags |= PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
     folder = tls.get("tls_ca_path")
     files = [tls["tls_ca_cert"]] if tls.get("tls_ca_cert") else [entry.path for entry in os.scandir(folder)] if folder else []
     for file in files:

@@ -8,29 +8,28 @@ from __future__ import annotations
 
 import json
 import os
+import pathlib
 import subprocess
 import sys
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import limits, memory
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 
 HOME = "/.drill"
-PROGRAM, SNAPSHOT = "drill.pyz", "snapshot"
+PROGRAM, SNAPSHOT, SERVER = "drill.pyz", "snapshot", "server"
 # Not all of /usr, because software in /usr/local may keep its data and sockets there.
 SYSTEM = ("/bin", "/lib", "/lib64", "/usr/bin", "/usr/lib", "/usr/lib64", "/usr/share/zoneinfo", "/etc/alternatives", "/etc/ld.so.cache")
 ISOLATION = ("--unshare-all", "--die-with-parent", "--as-pid-1", "--new-session", "--cap-drop", "ALL")
-# OpenBao and Vault create the missing directories of an audit log with mode 0600, and could not enter them without this.
-CAPABILITIES = ("--cap-add", "CAP_DAC_OVERRIDE")
 START = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__.rsplit('.', 2)[0]}.%s import main; main()"
 POLL_S = 0.25
 
 
 def command(places: t.Sequence[str], files: t.Mapping[str, int]) -> list[str]:
     """Return the beginning of a command that runs in the sandbox. `files` maps names in its home directory to open files to copy there."""
-    words = ["bwrap", *ISOLATION, *CAPABILITIES, "--dev", "/dev", "--dir", "/tmp", "--dir", HOME, "--chdir", HOME]
+    words = ["bwrap", *ISOLATION, "--dev", "/dev", "--dir", "/tmp", "--dir", HOME, "--chdir", HOME]
     bound: list[str] = []
     for place in sorted({*SYSTEM, *places}):
         if not any(place.startswith(f"{parent}/") for parent in bound):
@@ -39,6 +38,15 @@ def command(places: t.Sequence[str], files: t.Mapping[str, int]) -> list[str]:
     for name, descriptor in files.items():
         words += ["--file", str(descriptor), f"{HOME}/{name}"]
     return words
+
+
+def can_execute(program: str) -> bool:
+    """Return whether the sandbox can run a program of the host. It has no capabilities, so file modes apply even to root."""
+    groups, path = {os.getegid(), *os.getgroups()}, pathlib.Path(program)
+    return all(
+        status.st_mode & (0o100 if status.st_uid == os.geteuid() else 0o010 if status.st_gid in groups else 0o001)
+        for status in map(os.stat, filter(os.path.exists, (path, *path.parents)))
+    )
 
 
 def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
@@ -65,7 +73,7 @@ def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
     if reason.startswith("bwrap:"):
         raise Refused(f"the sandbox cannot be created ({reason}). Run the drill as root, or allow user namespaces on this host")
     if process.returncode:
-        raise RaftError(f"the sandbox ended early: {reason or 'it was killed, possibly for lack of memory'}")
+        raise limits.early_end("the sandbox", process.returncode, reason)
     return dict(json.loads(output))
 
 

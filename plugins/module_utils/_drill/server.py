@@ -13,11 +13,13 @@ import http
 import json
 import os
 import pathlib
+import re
 import subprocess
 import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import limits
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._host.log import errors_in
@@ -27,6 +29,7 @@ ADDRESS = "127.0.0.1:8200"  # The sandbox has a loopback interface of its own.
 CONFIGURATION, DATA, LOG = "server.json", "data", "server.log"
 WAIT_S = 120  # For a server to start or to become active, plus a second for each MB of the snapshot.
 STOP_WAIT_S = 15
+AUDIT_FILE = re.compile(r'unable to open \\*"(.+?)\\*" for writing.*permission denied')
 KEY_ADVICE = (
     "It is from another cluster or from before a rekey, or the stored keys are wrong. Give its keys in holdfast_restore_shares_file"
 )
@@ -63,6 +66,7 @@ class Server:
         self._order, self._snapshot = order, snapshot
         self._patience = WAIT_S + os.path.getsize(snapshot) // 1_000_000
         self._process: subprocess.Popen[bytes] | None = None
+        self._audit_files: set[str] = set()
         self.api = Api(f"http://{ADDRESS}", timeout=self._patience)
         os.mkdir(DATA)
         pathlib.Path(CONFIGURATION).write_text(json.dumps(configuration(order)), encoding="utf-8")
@@ -85,7 +89,7 @@ class Server:
         temporary = dataclasses.replace(self.api, token=keys["root_token"])
         self._upload(temporary)
         os.unlink(self._snapshot)
-        self._until(lambda: self.status["sealed"] or _rejects(temporary), "finish the restore")
+        self._until(lambda: self._new_audit_files() or self.status["sealed"] or _rejects(temporary), "finish the restore")
         self.reopen(self._order.program)  # Only a restart makes the server read the snapshot's number of unseal keys.
         self.api = dataclasses.replace(self.api, token=self._root_token())
 
@@ -97,8 +101,21 @@ class Server:
                 self._process.wait(STOP_WAIT_S)
             self._process.kill()
             self._process.wait()
+            for file in self._new_audit_files():
+                self._audit_files.add(file)
+                _create_parents(file)
         self._start(program)
         self._unseal(self._order.shares)
+        if self._new_audit_files():
+            self.reopen(program)
+
+    def _new_audit_files(self) -> set[str]:
+        """Return the audit logs that the server could not open, and whose directories have not been created yet.
+
+        OpenBao and Vault create missing directories with mode 0600, and then cannot enter them. The paths are encrypted in the snapshot,
+        so only the server's log tells them.
+        """
+        return set(AUDIT_FILE.findall(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace"))) - self._audit_files
 
     def _start(self, program: str) -> None:
         keys = dict(zip(("CURRENT_KEY", "PREVIOUS_KEY"), self._order.seal_keys.values()))
@@ -112,7 +129,8 @@ class Server:
                     stderr=log,
                 )
         except OSError as exc:
-            raise RaftError(f"{program} cannot be started in the sandbox: {exc.strerror}") from None
+            kind = Refused if program == self._order.program or isinstance(exc, PermissionError) else RaftError
+            raise kind(f"{program} cannot be started in the sandbox: {exc.strerror}") from None
         self._until(lambda: self.status, "start")
 
     def _unseal(self, shares: t.Sequence[str]) -> None:
@@ -124,7 +142,7 @@ class Server:
                 raise RaftError(f"the unseal keys do not open the snapshot ({'; '.join(exc.errors)}){advice}") from None
             if not opened and self.status["progress"]:
                 raise RaftError(f"the snapshot needs {self.status['t']} unseal keys, and there are only {len(shares)}")
-        self._until(lambda: self.api.request("GET", "sys/health"), "become active")
+        self._until(lambda: self._new_audit_files() or self.api.request("GET", "sys/health"), "become active")
 
     def _upload(self, api: Api) -> None:
         """Send the snapshot. With auto-unseal it is not forced, so that the server verifies the seal's key."""
@@ -132,7 +150,7 @@ class Server:
             with open(self._snapshot, "rb") as stream:
                 api.upload(f"sys/storage/raft/snapshot{'' if self._order.unseals_itself else '-force'}", stream)
         except Unreachable as exc:
-            raise RaftError(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
+            raise limits.judged(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
         except ApiError as exc:
             if self._order.relay and exc.says("could not verify hash file"):
                 raise RaftError("the key service cannot decrypt the snapshot. It is from another cluster, or its key is lost") from None
@@ -142,7 +160,7 @@ class Server:
                     "wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"
                 ) from None
             reason = "; ".join(exc.errors)[:300] or "no reason given"
-            raise RaftError(f"the server rejected the snapshot with status {exc.status}: {reason}") from None
+            raise limits.judged(f"the server rejected the snapshot with status {exc.status}: {reason}") from None
 
     def _root_token(self) -> str:
         attempt = self.api.request("PUT", "sys/generate-root/attempt", {})
@@ -164,15 +182,24 @@ class Server:
                 if condition():
                     return
             if self._process and self._process.poll() is not None:
-                raise RaftError(f"the server ended with status {self._process.returncode} before it could {goal}. {self._last_error()}")
+                status = self._process.returncode
+                raise limits.judged(f"the server ended with status {status} before it could {goal}. {self._last_error()}", status)
             time.sleep(0.1)
-        raise RaftError(f"the server did not {goal} within {self._patience} s. {self._last_error()}")
+        raise limits.judged(f"the server did not {goal} within {self._patience} s. {self._last_error()}")
 
     def _last_error(self) -> str:
         """Return a sentence with the last errors in the server's log, or else with its last line."""
         lines = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace").strip().splitlines()
         errors = errors_in([line for line in lines if "expiration:" not in line], time.time()) or lines[-1:]
         return f"Its log says: {' '.join(errors)}" if errors else "Its log is empty"
+
+
+def _create_parents(file: str) -> None:
+    """Create the directories above a file, and make those that the server has created accessible."""
+    for directory in reversed(pathlib.Path(file).absolute().parents):
+        directory.mkdir(exist_ok=True)
+        if not directory.stat().st_mode & 0o100:
+            directory.chmod(0o700)
 
 
 def _rejects(api: Api) -> bool:

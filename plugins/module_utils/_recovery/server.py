@@ -20,6 +20,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
 from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer
 
@@ -117,24 +118,17 @@ class Server:
     def _run(self, *flags: str) -> subprocess.CompletedProcess[str]:
         """Run the command as the owner of the log and with the service's environment, which the configuration may refer to."""
         owner = os.stat(f"{self._data_dir}/raft")
-        account: dict[str, t.Any] = {}
-        if os.getuid() == 0:
-            groups: list[int] = []
-            with contextlib.suppress(KeyError):
-                groups = os.getgrouplist(pwd.getpwuid(owner.st_uid).pw_name, owner.st_gid)
-            account = {"user": owner.st_uid, "group": owner.st_gid, "extra_groups": groups}
         # The module's own run_command cannot change the account.
         return subprocess.run(  # pylint: disable=ansible-bad-function
             [self._installation.program, *RECOVER, *flags],
             env={**os.environ, **self._installation.settings.environment},
             cwd="/",
-            umask=0o077,
+            preexec_fn=switch_to(owner.st_uid, owner.st_gid),
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
             errors="replace",
             check=False,
-            **account,
         )
 
 

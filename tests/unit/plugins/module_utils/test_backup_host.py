@@ -8,6 +8,7 @@ import http.server
 import json
 import os
 import ssl
+import sys
 import threading
 import types
 
@@ -158,7 +159,7 @@ def host(tmp_path, monkeypatch, server):
     """Provide a host whose directories are below `tmp_path`. It records the calls of systemctl, and the accounts that are removed."""
     found = types.SimpleNamespace(check_mode=False, commands=[], requests=[], accounts=[], status=0, settings=tmp_path / "etc" / "prod")
 
-    found.shown = ""
+    found.shown, found.get_bin_path = "", str
 
     def run_command(command):
         found.commands.append(" ".join(command[1:]))
@@ -179,6 +180,7 @@ def host(tmp_path, monkeypatch, server):
     for name, place in {"SETTINGS_ROOT": "etc", "STATE_ROOT": "lib", "SYSTEMD": "", "METRICS_DIR": ""}.items():
         monkeypatch.setattr(timer, name, str(tmp_path / place))
     monkeypatch.setattr(timer, "TEMPORARY", ())
+    monkeypatch.setattr(timer, "SYSTEM_PYTHON", sys.executable)
     monkeypatch.setattr(Changes, "account", lambda *_arguments: None)
     monkeypatch.setattr(Changes, "no_account", lambda _changes, name, _home: found.accounts.append(name))
     monkeypatch.setattr(Changes, "directory", lambda _changes, path, _owner: os.makedirs(path, exist_ok=True))
@@ -235,6 +237,29 @@ def test_a_run_in_progress_does_not_answer_a_request(host):
 
 def test_a_host_without_a_job_has_nothing_to_remove(host, server):
     assert (host.timer().remove([server.api.url], ends_schedule=True), host.commands, server.requests) == ([], [], [])
+
+
+def test_a_crash_is_quoted_from_the_journal(host):
+    host.install()
+    host.status, host.shown = 1, "AttributeError: no such flag\n"
+    with pytest.raises(RaftError, match=r"fails: AttributeError: no such flag \(see journalctl"):
+        host.timer().run(snapshot=True)
+
+
+@pytest.mark.parametrize(
+    ("system", "status", "chosen"),
+    [(sys.executable, 1, True), ("/bin/sh", 0, True), ("/bin/sh", 1, False), ("gone", 0, False)],
+    ids=["same", "other", "old", "missing"],
+)
+def test_the_job_uses_a_path_that_outlasts_the_version_of_python(host, tmp_path, monkeypatch, system, status, chosen):
+    link = tmp_path / "python3"
+    link.symlink_to(system)
+    monkeypatch.setattr(timer, "SYSTEM_PYTHON", str(link))
+    host.run_command = lambda command: (status if command[0] == str(link) else 0, "", "")
+    host.install()
+    assert (
+        f'ExecStart="{link if chosen else os.path.realpath(sys.executable)}" ' in (tmp_path / "holdfast-snapshot-prod.service").read_text()
+    )
 
 
 def test_a_failed_job_fails_the_playbook(host, tmp_path):

@@ -136,7 +136,7 @@ def test_a_seal_key_is_read_from_its_file_on_the_host(drill, tmp_path, content):
 def test_the_sandbox_shares_nothing_and_can_write_to_nothing():
     words = sandbox.command(["/opt/bao", "/opt/bao/bin", "/opt/bao2"], {"snapshot": 7})
     assert {word for word in words if word.startswith("--")} == {
-        *("--unshare-all", "--die-with-parent", "--as-pid-1", "--new-session", "--cap-drop", "--cap-add"),
+        *("--unshare-all", "--die-with-parent", "--as-pid-1", "--new-session", "--cap-drop"),
         *("--dev", "--dir", "--chdir", "--ro-bind-try", "--file"),
     }
     visible = {words[place + 1] for place, word in enumerate(words) if word == "--ro-bind-try"}
@@ -148,7 +148,10 @@ def test_the_sandbox_shares_nothing_and_can_write_to_nothing():
     ("script", "changes", "free", "error", "message"),
     [
         ("echo 'bwrap: no permission' >&2; exit 1", {}, 1 << 40, Refused, "cannot be created"),
-        ("echo '{}'; kill -9 $$", {}, 1 << 40, RaftError, "ended early"),
+        ("echo '{}'; kill -9 $$", {}, 1 << 40, Refused, "ended early"),
+        ("echo 'OSError: [Errno 28] No space left on device' >&2; exit 1", {}, 1 << 40, Refused, "limit of the host"),
+        ("echo 'python: libz.so.1: cannot open shared object file' >&2; exit 127", {}, 1 << 40, Refused, "limit of the host"),
+        ("echo '{}'; echo 'KeyError: data' >&2; exit 1", {}, 1 << 40, RaftError, "ended early: KeyError"),
         ("exec sleep 60", {"timeout": 0}, 1 << 40, RaftError, "was stopped after 0 s"),
         ("exec sleep 60", {}, 0, Refused, "ran short of memory"),
     ],

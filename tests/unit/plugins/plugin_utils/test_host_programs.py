@@ -9,10 +9,34 @@ import zipfile
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import SOURCES, pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import ADVICE, explain_old_python
 
 
 @pytest.mark.parametrize("modules", [("_drill.host", "_drill.inside"), ("_backup.job",)])
 def test_a_packed_program_does_not_import_ansible(modules: tuple[str, ...]) -> None:
     with zipfile.ZipFile(io.BytesIO(pack(*modules))) as program:
         assert not [name for name in program.namelist() if re.search(rb"(?m)^(from|import) ansible\b", program.read(name))]
+
+
+def test_code_for_hosts_avoids_the_newer_features_that_vermin_overlooks() -> None:
+    newer = re.compile(r"\.(removeprefix|removesuffix|is_relative_to|with_stem|hardlink_to|bit_count)\(|extra_groups|cancel_futures")
+    sources = [path for path in SOURCES.rglob("*.py") if path.parent.name not in ("_config", "_export")]  # These run on the controller.
+    assert sources
+    assert [path.name for path in sources if newer.search(path.read_text(encoding="utf-8"))] == []
+
+
+@pytest.mark.parametrize(
+    ("result", "is_old"),
+    [
+        ({"module_stderr": '  File "<stdin>", line 3\nSyntaxError: future feature annotations is not defined\n'}, True),
+        ({"module_stdout": "    ^\r\nSyntaxError: invalid syntax\r\n"}, True),
+        ({"msg": "Ansible requires Python 3.8 or newer on the target. Current version: 3.7.16"}, True),
+        ({"msg": "ansible-core requires a minimum of Python version 3.8. Current version: 3.7.16"}, True),
+        ({"msg": "the installer failed:\nSyntaxError: invalid syntax", "invocation": {}}, False),
+        ({"module_stderr": "sudo: a password is required"}, False),
+    ],
+)
+def test_an_old_python_gets_advice_instead_of_a_traceback(result: dict, is_old: bool) -> None:
+    failure = {"failed": True, **result}
+    assert explain_old_python(failure) == ({"failed": True, "changed": False, "msg": ADVICE} if is_old else failure)
