@@ -20,9 +20,15 @@ sys.path.append(str(ROOT))
 from tools.gates import changes, checkout, parts
 from tools.gates.__main__ import main
 from tools.gates.parts import Part
+from tools.gates.runner import Runner
 
 # A part that waits until it is interrupted, and then cleans up.
-WAITS = 'python3 -c \'import time\ntry:\n open(".state/waiting", "w"); time.sleep(100)\nfinally: open(".state/cleaned", "w")\''
+WAITS = """python3 -c 'import os, time
+try:
+    os.mkdir(".state/waiting")
+    [time.sleep(0.1) for _ in range(1000)]
+finally:
+    os.mkdir(".state/cleaned")' """
 
 
 class Clone:
@@ -143,6 +149,23 @@ def test_an_interrupted_run_cleans_up_and_is_continued(clone, number):
     assert (clone.root / ".state" / "cleaned").exists()
     clone.commands["two"] = "true"
     assert clone.run() == ["two", "three"]
+
+
+def test_a_part_is_stopped_if_the_interruption_comes_while_it_starts(clone, monkeypatch):
+    clone.commands, start, jobs = {"one": WAITS}, Runner._start, []
+
+    def interrupted_start(runner, part):
+        jobs.append(start(runner, part))
+        while not (clone.root / ".state" / "waiting").exists() and jobs[0].process.poll() is None:
+            time.sleep(0.02)
+        signal.raise_signal(signal.SIGINT)
+        return jobs[0]
+
+    monkeypatch.setattr(Runner, "_start", interrupted_start)
+    with pytest.raises(KeyboardInterrupt):
+        clone.run()
+    jobs[0].process.kill()
+    assert (clone.root / ".state" / "cleaned").exists()
 
 
 def test_parts_are_selected_by_name(clone):

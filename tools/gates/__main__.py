@@ -10,7 +10,7 @@ import sys
 import typing as t
 
 from tools.gates import changes, checkout, parts
-from tools.gates.runner import Runner
+from tools.gates.runner import INTERRUPTIONS, Runner
 
 
 def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
@@ -41,7 +41,7 @@ def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
 
 
 if __name__ == "__main__":
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    for number in INTERRUPTIONS:
         signal.signal(number, signal.default_int_handler)
     try:
         sys.exit(main(sys.argv[1:]))

@@ -18,6 +18,7 @@ from tools.gates import checkout
 from tools.gates.parts import Part
 
 AT_ONCE = 2
+INTERRUPTIONS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 CLEAN_UP_SECONDS = 180  # An interrupted test gets this long to stop its servers.
 EXPECTED_SKIPS = pathlib.Path(__file__).with_name("expected-skips.txt")
 
@@ -64,8 +65,11 @@ class Runner:
         self._place.mkdir(parents=True, exist_ok=True)
         outcomes: dict[str, Outcome] = {}
         pending, jobs = list(parts), t.cast("list[Job]", [])
+        # A signal is only noted here. As an exception, it could come after a part has started and before it is in `jobs`.
+        received: list[int] = []
+        handlers = {number: signal.signal(number, lambda sent, _frame: received.append(sent)) for number in INTERRUPTIONS}
         try:
-            while pending or jobs:
+            while (pending or jobs) and not received:
                 while pending and _can_start(pending[0], jobs):
                     part = pending.pop(0)
                     if part.lacks:
@@ -80,10 +84,14 @@ class Runner:
                         job.interrupt()
                 time.sleep(0.05)
         finally:
+            for number, handler in handlers.items():
+                signal.signal(number, handler)
             while jobs := [job for job in jobs if job.process.poll() is None]:
                 for job in jobs:
                     job.interrupt()
                 time.sleep(0.05)
+        if received:
+            raise KeyboardInterrupt
         return outcomes
 
     def _file(self, part: Part, kind: str) -> pathlib.Path:
