@@ -83,14 +83,18 @@ def fork_modules(action: ActionBase) -> None:
     This holds only for the action's current connection. If the action returns to its host's connection, modules run on that host again.
     """
     connection, usual = action._connection, action._execute_module
-    # Temporary files then go below HOME. Ansible would use the account's own home directory, which a container may lack.
-    connection._remote_is_local = True
+    use_local_tmp(action)
 
     def execute(*arguments: t.Any, **options: t.Any) -> t.Any:
         return _execute_module(action, *arguments, **options) if action._connection is connection else usual(*arguments, **options)
 
     if can_fork() and not action._task.async_val:
         action._execute_module = execute
+
+
+def use_local_tmp(action: ActionBase) -> None:
+    """Keep the temporary files of a module on the controller below HOME. A container may lack the account's own home directory."""
+    action._connection._remote_is_local = True
 
 
 def preload(*names: str) -> None:
