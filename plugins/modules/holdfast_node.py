@@ -472,6 +472,12 @@ archive_for:
   returned: when an installation is predicted
   type: str
   sample: cp311-x86_64-glibc2.36
+network:
+  description: The host's active firewalls and the server's listen addresses, for the playbooks.
+  returned: O(state) is V(planned)
+  type: dict
+  sample: {firewalls: [ufw], managed: true, root: true, listen: ["0.0.0.0:8200", "0.0.0.0:8201"], source: 192.0.2.11}
+  version_added: 0.4.0
 log_command:
   description: The command that shows the node's log on its host.
   returned: success
@@ -489,6 +495,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import redact
 from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
+from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}
@@ -561,6 +568,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     if state == "configured" and not (module.params["node_id"] and module.params["api_addr"]):
         raise RaftError("state=configured needs the options node_id and api_addr")
     os.umask(0o022)  # root's umask could make new directories unreadable for the server's account
+    network = rules.inspect(module) if state == "planned" else {}
     node = Node(module, dry=module.check_mode or state == "planned")
     if state == "absent":
         found = node.absent()
@@ -574,7 +582,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         )
     done = node.changes.done
     if state == "planned":
-        return {"changed": False, "planned": done, "done": [], **found}
+        return {"changed": False, "planned": done, "done": [], "network": network, **found}
     return {"changed": bool(done), "done": done, **({"diff": node.changes.diff} if module._diff else {}), **found}
 
 

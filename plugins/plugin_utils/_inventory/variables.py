@@ -227,8 +227,9 @@ SETTINGS = {
         "shrink: allow steps that leave no quorum of healthy voters. restore: accept another cluster's snapshot, or one that lacks "
         "the current token. snapshot: overwrite another cluster's snapshot. rotate_certificates: replace certificates younger than a day. "
         "build: accept external certificates that are older than the installed ones, and a changed seal that cannot be verified. "
-        "rekey: cancel another rekey that is in progress. rolling_restart: restart servers whose seal does not work.",
-        "shrink, restore, snapshot, rotate_certificates, build, rekey, rolling_restart",
+        "rekey: cancel another rekey that is in progress. rolling_restart: restart servers whose seal does not work. "
+        "build, grow, recover_quorum: go on although a port between two hosts is closed.",
+        "shrink, restore, snapshot, rotate_certificates, build, grow, rekey, rolling_restart, recover_quorum",
         "false",
     ),
     # Quorum loss
