@@ -11,6 +11,16 @@
   vars:
     _hf_playbook: build
 
+- name: Open and check the ports
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='connecting') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Open and check the ports
+      ansible.builtin.import_tasks: tasks/open_ports.yml
+
 - name: Install and start the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='installing') }}"
   strategy: linear
@@ -149,6 +159,16 @@
 
 - name: Roll back a configuration with which no server can lead
   ansible.builtin.import_playbook: steps/roll_back.yml
+
+- name: Close the cluster port for former members and addresses
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='pruning') }}"
+  strategy: linear
+  gather_facts: false
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Prune the firewall rules
+      ansible.builtin.import_tasks: tasks/prune_rules.yml
+      when: _hf_firewall.stale
 
 - name: Show the new cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"

@@ -61,6 +61,9 @@
         quiet: true
       when: inventory_hostname in groups[holdfast_plan.group]
 
+    - name: Close the server's ports
+      ansible.builtin.import_tasks: tasks/close_ports.yml
+
     - name: Check that no server still needs the keys
       holdfast.raft.cluster_plan:
         playbook: clean

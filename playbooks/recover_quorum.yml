@@ -56,6 +56,9 @@
       register: holdfast_plan
       run_once: true
 
+    - name: Open and check the ports
+      ansible.builtin.import_tasks: tasks/open_ports.yml
+
     - name: Keep the CA and the certificates for the recovered cluster
       holdfast.raft.on_controller:
         pki: "{{ holdfast_plan.pki }}"
@@ -214,6 +217,10 @@
         state: finished
       become: "{{ _hf_become }}"
       when: inventory_hostname in holdfast_plan.starting
+
+    - name: Close the cluster port for the lost hosts
+      ansible.builtin.import_tasks: tasks/prune_rules.yml
+      when: inventory_hostname in holdfast_plan.pruning
 
     - name: Name the hosts that must be wiped
       ansible.builtin.debug:

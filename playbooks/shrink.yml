@@ -89,11 +89,17 @@
     - name: Fail if a removed server is still installed
       ansible.builtin.assert:
         that: not _holdfast_node_seen.kept | default('') or inventory_hostname not in holdfast_plan.removed
-        fail_msg: "{{ _holdfast_node_seen.kept | default('') }}"
+        fail_msg: >-
+          {{ _holdfast_node_seen.kept | default('') }}. If a firewall keeps it from learning that it was removed, stop its service and run
+          this playbook again
         quiet: true
       when:
         - not holdfast_plan.service
         - _hf_reached is not unreachable
+
+    - name: Close the server's ports
+      ansible.builtin.import_tasks: tasks/close_ports.yml
+      when: _hf_reached is not unreachable
 
     - name: Warn about a retired host that was not wiped
       ansible.builtin.debug:
@@ -104,6 +110,15 @@
       ansible.builtin.debug:
         msg: "WARNING: {{ holdfast_plan.left_behind[inventory_hostname] }}"
       when: _hf_reached is unreachable
+
+- name: Close the cluster port for the servers that left
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='pruning') }}"
+  strategy: linear
+  gather_facts: false
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Prune the firewall rules
+      ansible.builtin.import_tasks: tasks/prune_rules.yml
 
 - name: Show the remaining cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"

@@ -32,9 +32,10 @@ options:
       - V(verify) compares the cluster with the plan in the middle of a run, and returns the plan for the rest.
       - V(end) plans the remaining work after the changes were made.
       - V(show) reads the state of the cluster, and summarizes it with the next commands to run.
+      - V(ports) fails if the hosts could not reach each other.
       - V(rescue) finds the hosts whose logs may explain a failure, and V(fail) fails with the errors in those logs.
     type: str
-    choices: [read, plan, verify, end, show, rescue, fail]
+    choices: [read, plan, verify, end, show, rescue, fail, ports]
     default: read
   result:
     description: The registered result of the task that the step follows.
@@ -150,7 +151,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 SPEC = {
     "playbook": {"type": "str"},
-    "step": {"type": "str", "choices": ["read", "plan", "verify", "end", "show", "rescue", "fail"], "default": "read"},
+    "step": {"type": "str", "choices": ["read", "plan", "verify", "end", "show", "rescue", "fail", "ports"], "default": "read"},
     "result": {"type": "dict", "default": {}},
 }
 

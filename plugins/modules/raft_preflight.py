@@ -120,6 +120,17 @@ options:
     type: bool
     default: false
     version_added: 0.3.0
+  opening:
+    description: The hosts whose firewall the run opens. The controller need not reach them yet.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
+  port_advice:
+    description: The advice for each host on how to open its API port, in case the controller cannot reach it.
+    type: dict
+    default: {}
+    version_added: 0.4.0
   force_seal:
     description: Allow a seal change that looks wrong, unless the cluster itself confirms that it is wrong.
       Also allow a new audit device while no leader can list the enabled ones.
@@ -372,7 +383,8 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     if params["installs"]:
         kind = preflight_checks.kind_to_install(params["servers"], nodes.values())
         preflight_checks.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
-        preflight_checks.check_reachable(hosts, cut_off([host.url for host in hosts if host.present and not host.running], settings))
+        stopped = [host.url for host in hosts if host.present and not host.running and host.host not in params["opening"]]
+        preflight_checks.check_reachable(hosts, cut_off(stopped, settings), params["port_advice"])
     if params["ca_cert"] and not params["new_ca"]:
         own = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
         ca_checks.check(own, [_host_certificates(entry, params) for entry in params["hosts"]])
@@ -621,6 +633,8 @@ def main() -> None:
             "certificate_dir": {"type": "path"},
             "older_certificates": {"type": "bool", "default": False},
             "pki": {"type": "dict"},
+            "opening": {"type": "list", "elements": "str", "default": []},
+            "port_advice": {"type": "dict", "default": {}},
             "force_seal": {"type": "bool", "default": False},
             "recovery": {"type": "bool", "default": False},
             "new_ca": {"type": "bool", "default": False},

@@ -195,14 +195,20 @@ def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind:
         )
 
 
-def check_reachable(hosts: t.Sequence[Host], unreached: t.Mapping[str, str]) -> None:
-    """Raise Refused if this controller could not reach a server that it installs. `unreached` maps each such URL to the reason."""
+def check_reachable(
+    hosts: t.Sequence[Host], unreached: t.Mapping[str, str], advice: t.Mapping[str, str] | None = None, outcome: str = UNCHANGED
+) -> None:
+    """Raise Refused if this controller could not reach a server that it installs. `unreached` maps each such URL to the reason.
+
+    `advice` says for each host with a firewall how to open its port.
+    """
+    commands = "".join(f"\n{advice[host.host]}" for host in hosts if advice and host.host in advice and host.url in unreached)
     found = [f"{host.url} of {host.host} ({unreached[host.url]})" for host in hosts if host.url in unreached]
     if found:
         raise Refused(
-            f"this controller cannot reach {', '.join(found)}; {UNCHANGED}. The playbooks call each server's API directly from the "
+            f"this controller cannot reach {', '.join(found)}; {outcome}. The playbooks call each server's API directly from the "
             "controller, not through SSH: open its port, run them on a machine that reaches it, such as the jump host, or set another "
-            "address (holdfast_node_api_addr)"
+            f"address (holdfast_node_api_addr){commands}"
         )
 
 

@@ -51,6 +51,24 @@ class SnapshotSource(t.TypedDict):
     host: str
 
 
+class FirewallPlan(t.TypedDict):
+    """The options of firewall_rules. It runs on the hosts in `node_ids`."""
+
+    node_ids: dict[str, str]  # by host
+    ports: dict[str, list[int]]  # by host
+    members: dict[str, list[str]]
+    keep: list[str]
+
+
+class PortCheck(t.TypedDict):
+    """One host's options for port_check, whether a listener stands in for its server, and whether that server joins."""
+
+    listen: list[str]
+    targets: list[str]
+    stands_in: bool
+    joins: bool
+
+
 class PlanResult(t.TypedDict, total=False):
     """The plan that a playbook follows, in the variable holdfast_plan.
 
@@ -116,6 +134,12 @@ class PlanResult(t.TypedDict, total=False):
     audited: bool
     serves: bool  # The cluster is unsealed at the end of the run.
     configures: bool
+
+    # Firewalls and ports
+    firewall: FirewallPlan
+    port_checks: dict[str, PortCheck]  # by host
+    connecting: list[str]  # the hosts that get rules or try connections
+    pruning: list[str]  # the hosts whose outdated rules are removed at the end
 
     # status
     inspecting: list[str]

@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     drill,
     failure,
     migrate,
+    ports,
     recover_quorum,
     rekey,
     restarts,
@@ -58,7 +59,7 @@ STEPS: dict[tuple[str, str], Step] = {
     ("recover_quorum", "verify"): recover_quorum.verify,
     ("recover_quorum", "end"): recover_quorum.confirm,
 }
-SHARED: dict[str, Step] = {"show": show.show, "rescue": failure.hosts, "fail": failure.fail}
+SHARED: dict[str, Step] = {"show": show.show, "rescue": failure.hosts, "fail": failure.fail, "ports": ports.verdict}
 
 
 def step(playbook: str, name: str) -> Step | None:

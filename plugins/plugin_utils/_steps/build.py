@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restarts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall, ports, restarts
 
 # Variables of the holdfast_pki role that the playbooks also read.
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
@@ -31,7 +31,7 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     restart = plan.variables.flag("holdfast_restart", True)
     more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.variables.value("holdfast_audit"))}
     hosts = [{**host, "new_defaults": bool(_seen(plan, host["host"]).get("new_defaults"))} for host in _survey(plan)]
-    found = run_module("raft_preflight", **_options(plan), hosts=hosts, **more)
+    found = run_module("raft_preflight", **_options(plan), hosts=hosts, **more, **_closed_ports(plan, hosts))
     if plan.playbook == "grow" and not found["initialized"]:
         raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
     seal_key_due = _seal_key_due(plan, found)
@@ -45,6 +45,7 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "fresh": [*found["fresh"], *stuck],
         "restarting": restarting,
         **_membership(plan, found),
+        **_network(plan, found),
         "installing": installing,
         "settled": found["settled"] and not installing,  # Otherwise the summary would show the servers as they were before the run.
         "pki": pki,
@@ -53,6 +54,29 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "audited": _needs_audit_api(plan, found["initialized"]),
         "serves": _will_serve(plan, found),
         "configures": _configures(plan, found),
+    }
+
+
+def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
+    """Return the raft_preflight options for hosts whose firewall may keep the controller out."""
+    here = [host["host"] for host in hosts if host["present"]]
+    new = len(here) == len(hosts) and not any(host["state"] for host in hosts)
+    return {"opening": firewall.managed(plan, here, new), "port_advice": firewall.api_advice(plan, here)}
+
+
+def _network(plan: Plan, found: ModuleResult) -> PlanResult:
+    """Return the plan entries for the firewall rules and the port check."""
+    here = [host for host in plan.wanted if host in plan.play_hosts]
+    opening = firewall.managed(plan, here, new=not found["initialized"])
+    checks = ports.checks(plan, here, found["joining"] if found["initialized"] else here[1:])
+    members = [member["node_id"] for member in found.get("info", {}).get("members", ())]
+    return {
+        "firewall": firewall.rules(plan, opening, members),
+        "port_checks": checks,
+        "connecting": [host for host in here if host in opening or host in checks],
+        # A server that this run leaves out or does not restart may still use its old address.
+        "pruning": opening if here == plan.wanted and not found["waiting"] else [],
+        "warnings": [*found.get("warnings", ()), *firewall.warnings(plan, here, opening)],
     }
 
 
@@ -154,6 +178,7 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
     """
     pki = _pki(plan) if not plan.service and plan.paths.certificates.kept else {}
     options = {**_options(plan), "leave_sealed": keyless, "installs": not plan.service, "pki": pki or None, "ca_key": _ca_key(plan)}
+    options.update(_closed_ports(plan, hosts))
     return {"pki": pki, "certificates_due": run_module("raft_preflight", **options, hosts=hosts, recovery=True)["certificates_due"]}
 
 

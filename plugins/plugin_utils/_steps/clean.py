@@ -16,6 +16,7 @@ import os
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall
 
 
 def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -36,6 +37,7 @@ def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
         ours = bool(run_module("raft_info", probe=False, tolerate=True, url=addresses, token_file=path).get("members"))
     return {
         "everybody": earlier["everybody"],
+        "firewall": firewall.removal(plan, earlier["everybody"]),
         "needing": list(dict.fromkeys([*addresses, *(owners if noted else [])])),
         "shares_file": path if here else "",
         "keeps": here and not ours,

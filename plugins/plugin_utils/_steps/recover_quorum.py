@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import recovery
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, ModuleResult, PlanResult, kept
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, firewall, ports
 
 FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
 CLUSTER_PORT = 8201
@@ -124,7 +124,7 @@ def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
     hosts = _hosts(plan)
     leader = _find_leader(plan, run_module, hosts)
     decision = recovery.decide(hosts, leader, plan.variables.flag("holdfast_recover_despite_quorum"))
-    work = {"everybody": _everybody(plan), **_work(plan, hosts, decision)}
+    work = {"everybody": _everybody(plan), **_work(plan, hosts, decision), **_network(plan, hosts, decision)}
     if decision.stage == "finished":
         return t.cast(PlanResult, work)
     _check_survivor(plan, decision)
@@ -140,6 +140,19 @@ def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
         **build.check_recovery(plan, run_module, survey, keyless),
         "leave_sealed": plan.leave_sealed and not automatic,
         "join_keys": {"shares_file": "" if keyless else api["shares_file"], "shares_command": [] if keyless else api["shares_command"]},
+    }
+
+
+def _network(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
+    """Return the plan entries for the firewall rules and the port check."""
+    staying = {host.name: host.node_id for host in hosts if not host.lost and decision.stage != "finished"}
+    opening = firewall.managed(plan, list(staying), new=False)
+    checks = ports.checks(plan, list(staying), [host for host in staying if host != decision.survivor.name])
+    return {
+        "firewall": firewall.rules(plan, opening, staying.values()),
+        "port_checks": checks,
+        "connecting": list({**dict.fromkeys(opening), **checks}),
+        "pruning": opening,
     }
 
 
@@ -281,6 +294,8 @@ def _warnings(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.D
     if absent:
         # The log does not say which version a member ran, because 0.2 and 0.3 have the same data format.
         exception = " Only a server of holdfast 0.3 or later leaves by itself, once it reaches the recovered cluster."
+        if firewall.managed(plan, plan.wanted, new=False):  # The recovered cluster's port is closed to old members.
+            exception = ""
         found.append(
             f"Wipe the data directory of {', '.join(absent)} before a server starts there again. Old members can elect their own leader, "
             f"and writes would then be lost.{exception if decision.survivor.cluster_id else ''}"

@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import from_mapping
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
@@ -47,8 +48,13 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
             f"{', '.join(found.answering)}: no longer in the cluster, and goes on answering from its old data. Stop it, or seal it with "
             "the module raft_seal"
         )
+    staying = [member["node_id"] for member in info["members"] if member["node_id"] not in found.leave]
+    # A wanted server may be in the middle of its join.
+    rules = firewall.removal(plan, [*plan.wanted, *going], [*staying, *(member.node_id for member in plan.members.values())])
     return {
         "asked": asked,
+        "firewall": rules,
+        "pruning": [host for host in plan.wanted if host in rules["node_ids"]],
         "removed": plan.removed,
         "leaving": list(found.leave),
         "wiped": list(going) if wipes else [],

@@ -1,0 +1,94 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for the hosts' firewalls: which of them get rules, and for which members."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._network.backend import Rule
+from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import is_loopback
+from ansible_collections.holdfast.raft.plugins.module_utils._network.rules import FIREWALLS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import flag
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import FirewallPlan, ModuleResult
+
+SETTING = "holdfast_firewall"
+
+
+def applies(plan: Plan) -> bool:
+    """Return whether the cluster has managed servers that use the network. A local cluster has only loopback addresses."""
+    hosts = (endpoint(url)[0] for member in plan.members.values() for url in (member.url, member.cluster_addr))
+    return not plan.service and not all(map(is_loopback, hosts))
+
+
+def facts(plan: Plan, host: str) -> ModuleResult:
+    """Return the inspection's facts about a host's network, or nothing if it is not in the run."""
+    return (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("network") or {}
+
+
+def managed(plan: Plan, hosts: t.Sequence[str], new: bool) -> list[str]:
+    """Return those of `hosts` that get rules. By default, a `new` cluster gets them, and so does one that already has some."""
+    default = new or any(facts(plan, host).get("managed") for host in hosts)
+    return [host for host in _filtering(plan, hosts) if facts(plan, host)["root"] and _setting(plan, host, default)]
+
+
+def warnings(plan: Plan, hosts: t.Sequence[str], opening: t.Collection[str]) -> list[str]:
+    """Warn about active firewalls that get no rules, unless the operator has turned the rules off."""
+    groups: dict[tuple[str, bool], list[str]] = {}
+    for host in _filtering(plan, hosts):
+        if host not in opening and _setting(plan, host, True):
+            groups.setdefault((facts(plan, host)["firewalls"][0], facts(plan, host)["root"]), []).append(host)
+    return [
+        f"{name} is active on {', '.join(names)}, and the playbooks do not manage its rules{'' if root else ' without root'}. Set "
+        f"{SETTING if root else 'holdfast_node_become'}: true to let them open the servers' ports, or {SETTING}: false if you do that"
+        for (name, root), names in groups.items()
+    ]
+
+
+def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str]) -> FirewallPlan:
+    """Plan the rules on `hosts` for the inventory's members. `keep` has the node IDs of the actual members, if they are known."""
+    members = {
+        member.node_id: sorted({endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(plan, host).get("source", "")} - {""})
+        for host, member in plan.members.items()
+        if hosts
+    }
+    return {
+        "node_ids": {host: plan.members[host].node_id for host in hosts},
+        "ports": {host: [endpoint(address)[1] for address in facts(plan, host)["listen"]] for host in hosts},
+        "members": members,
+        "keep": list(keep),
+    }
+
+
+def removal(plan: Plan, hosts: t.Iterable[str], keep: t.Iterable[str] = ()) -> FirewallPlan:
+    """Plan the removal of rules from `hosts`, which were not inspected. Each host knows whether it has any."""
+    ours = applies(plan) and not plan.foreign(installs=True)
+    servers = plan.servers(host for host in hosts if ours and _setting(plan, host, True))
+    node_ids = {host: member.node_id for host, member in servers.items()}
+    return {"node_ids": node_ids, "ports": {}, "members": {}, "keep": list(keep)}
+
+
+def advice(plan: Plan, host: str, rule: Rule) -> str:
+    """Tell the operator how to add a rule to a host's active firewall. Return "" if it has none."""
+    found = facts(plan, host)
+    commands = " && ".join(FIREWALLS[name].advice(rule) for name in found.get("firewalls", ()))
+    return commands and f"{f'Set {SETTING}: true, or run' if found['root'] else 'Run'} as root on {host}: {commands}"
+
+
+def api_advice(plan: Plan, hosts: t.Sequence[str]) -> dict[str, str]:
+    """Map each host with an active firewall to the advice for opening its API port."""
+    return {host: advice(plan, host, Rule(endpoint(facts(plan, host)["listen"][0])[1])) for host in _filtering(plan, hosts)}
+
+
+def _filtering(plan: Plan, hosts: t.Sequence[str]) -> list[str]:
+    return [host for host in hosts if facts(plan, host).get("firewalls")] if applies(plan) else []
+
+
+def _setting(plan: Plan, host: str, default: bool) -> bool:
+    """Return holdfast_firewall for a host. The run's variables include those of its first host, which must not apply to the others."""
+    of_play = plan.hostvars[plan.play_hosts[0]].get(SETTING) is None
+    return flag(plan.hostvars[host].get(SETTING), plan.variables.flag(SETTING, default) if of_play else default)
