@@ -223,6 +223,12 @@ class Actions:
         if not last:
             self._judge(self._bound if outage is None else outage, unsealed, {*without, *killed})
 
+    def check(self, playbook: str, prints: str) -> None:
+        """Run a playbook with --check. Its output must match the regular expression `prints`."""
+        output = self._lab.play(playbook, {}, check=True).output
+        if not re.search(prints, " ".join(output.split())):
+            raise Unexpected(f"{playbook} --check did not say {prints!r}:\n{output}")
+
     def _kill_leader(self, began: float, killed: list[str]) -> None:
         while not (away := self._detector.ledger.away(began)):
             time.sleep(0.1)

@@ -27,6 +27,15 @@ echo 'deb [trusted=yes] file:/srv/packages ./' > /etc/apt/sources.list
 rm -rf /var/lib/apt/lists/*
 apt-get clean
 """
+# A suite with this suffix has firewalld and ufw, both inactive. debootstrap cannot resolve their dependencies.
+FIREWALLS = "+firewalls"
+FIREWALL_SETUP = """
+printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d  # Nothing may start outside a machine.
+apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends --download-only firewalld ufw
+DEBIAN_FRONTEND=noninteractive unshare --net apt-get install -qq --no-install-recommends firewalld ufw
+systemctl disable firewalld
+rm /usr/sbin/policy-rc.d
+"""
 
 
 class Failed(Exception):
@@ -41,7 +50,9 @@ def image(suite: str) -> pathlib.Path:
     """Return the root directory of the image for `suite`. Callers must not write to it."""
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "holdfast-hosts"
     cache.mkdir(parents=True, exist_ok=True)
-    found = cache / f"{suite}-{hashlib.sha256((PACKAGES + SETUP).encode()).hexdigest()[:8]}"
+    debian = suite.removesuffix(FIREWALLS)
+    setup = (FIREWALL_SETUP if suite != debian else "") + (SETUP.replace("libssl3", "libssl1.1") if debian == "bullseye" else SETUP)
+    found = cache / f"{suite}-{hashlib.sha256((PACKAGES + setup).encode()).hexdigest()[:8]}"
     with open(cache / f".{suite}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not found.exists():
@@ -49,8 +60,8 @@ def image(suite: str) -> pathlib.Path:
             partial = cache / f".{suite}"
             shutil.rmtree(partial, ignore_errors=True)  # Left over from an interrupted run.
             # Use a mount namespace, so that no mounts remain in a directory that the next run removes.
-            run("unshare", "--mount", "debootstrap", "--variant=minbase", f"--include={PACKAGES}", suite, str(partial), mirror())
-            run("chroot", str(partial), "sh", "-ec", SETUP)
+            run("unshare", "--mount", "debootstrap", "--variant=minbase", f"--include={PACKAGES}", debian, str(partial), mirror())
+            run("chroot", str(partial), "sh", "-ec", setup)
             partial.rename(found)
     return found
 

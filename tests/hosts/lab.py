@@ -109,10 +109,10 @@ class Lab:
     def url(self, name: str) -> str:
         return f"https://{self.machines[name].address}:8200"
 
-    def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False) -> Play:
+    def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False, check: bool = False) -> Play:
         """Run a playbook of the installed collection, or a file in playbooks/, as an administrator would, and wait for it."""
         named = str(FILES / playbook) if playbook.endswith(".yml") else f"holdfast.raft.{playbook}"
-        command = [str(PROGRAMS / "ansible-playbook"), "-i", self._inventory(), named, "-e", json.dumps(variables)]
+        command = [str(PROGRAMS / "ansible-playbook"), "-i", self._inventory(), named, "-e", json.dumps(variables), *["--check"] * check]
         began = time.monotonic()
         done = subprocess.run(
             command,
