@@ -9,7 +9,7 @@ openbao:
   vars:
     ansible_user: admin
     holdfast_cluster_name: production
-    holdfast_release: /srv/openbao_2.6.2_linux_amd64.tar.gz
+    holdfast_release: openbao 2.6.2
     holdfast_pki_subject_alt_names: ["DNS:bao.example.com"]  # the load balancer's name
     holdfast_audit:
       - {type: file, options: {file_path: /var/log/openbao-audit/requests.log}}

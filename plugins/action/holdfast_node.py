@@ -21,20 +21,26 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import PYTHON_PACKAGE
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate, x509
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import is_controller
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, is_controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import check_offered, install_package, package_offered
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download, validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Package, Packages
 
+MODULE = "holdfast.raft.holdfast_node"
+SCHEDULING = ("build", "grow", "upgrade", "rotate_certificates")  # These playbooks end by installing the snapshot job.
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.
 CONTROLLER_OPTIONS = (
@@ -81,7 +87,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         )
         if checksum and options["archive"] == "auto":
             raise RaftError("holdfast_release_checksum is set, but no holdfast_release names a file to verify. Nothing was changed")
-        if checksum:
+        variables, seen, processor = RunVariables(Templated(task_vars, self._templar.template)), options["seen"] or {}, ""
+        if download.is_download(options["archive"]):
+            places = variables.text("holdfast_release_mirror"), variables.text("holdfast_release_key")
+            source, processor = (
+                download.Source(options["archive"], str(checksum or ""), *places),
+                seen.get("processor") or self._processor(),
+            )
+            options["archive"] = download.fetch(source, processor, options["archive_cache"])
+        elif checksum:
             verify(options["archive"], str(checksum))
         needed = {options["storage"]: options["storage"] != "raft", "pgp": bool(pgp_keys)}
         extras = [*options["extras"], *(extra for extra, wanted in needed.items() if wanted)]
@@ -98,7 +112,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         arguments.update(service_environment=options["service_environment"], seal=_seal(self._loader, options, dry), audit=options["audit"])
         arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=given)
         digest = _digest(arguments)
-        seen = options["seen"] or {}
         settled = seen.get("running") and not seen.get("planned") and not seen.get("restart")
         if seen.get("digest") == digest and settled and options["state"] == "present":
             return {**seen, "changed": False, "done": []}
@@ -108,10 +121,27 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             given["path"] = self._upload(packages.built(done["archive_for"]).path)
             given["supervisor"] = self._upload(SUPERVISOR) if package.release else ""
             done = self._call(arguments, task_vars)
-        return {**done, "digest": digest}
+        plan = task_vars.get("holdfast_plan") or {}
+        if done.get("lacks_rclone") and plan.get("schedule") == "present" and plan.get("playbook") in SCHEDULING:
+            check_offered(self, "rclone")
+        return {**done, "digest": digest, "processor": processor}
+
+    def _processor(self) -> str:
+        done = self._low_level_execute_command("uname -m", sudoable=False)
+        if done["rc"] or not done["stdout"].split():
+            raise RaftError(f"this host does not tell its processor with `uname -m`: {done['stderr'].strip()}. Nothing was changed")
+        return str(done["stdout"].split()[-1])
 
     def _call(self, arguments: Values, task_vars: Values) -> Values:
-        return t.cast(Values, self._execute_module("holdfast.raft.holdfast_node", arguments, task_vars=task_vars))
+        """Run the module. If the host has no Python for the holdfast server and dnf offers one, install that or plan to."""
+        done = explain_old_python(self._execute_module(MODULE, arguments, task_vars=task_vars))
+        if not (done.get("lacks_python") and package_offered(self, PYTHON_PACKAGE)):
+            return done
+        if self._task.check_mode or arguments.get("state") == "planned":
+            arguments = {**arguments, "_given": {**arguments["_given"], "gets_python": True}}
+        else:
+            install_package(self, task_vars, PYTHON_PACKAGE)
+        return dict(self._execute_module(MODULE, arguments, task_vars=task_vars))
 
     def _validate(self, options: Values, package: Package, auto_join: t.Any, pgp: bool) -> None:
         """Raise RaftError if a server could not run with these options.

@@ -18,7 +18,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import as_saved
 from ansible_collections.holdfast.raft.plugins.modules.raft_drill import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs as inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
 
 
@@ -38,7 +39,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 return {**result, "skipped": True, "msg": "no snapshot is restored in check mode"}
             for package in packages:
                 host.install(package)
-            self._drill(options, host, report)
+            self._drill(options, host, report, RunVariables(Templated(values, self._templar.template)))
         except (RaftError, OSError) as exc:
             report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, str(exc)
         return {
@@ -49,11 +50,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             "lines": report.lines(),
         }
 
-    def _drill(self, options: Values, host: SandboxHost, report: Report) -> None:
+    def _drill(self, options: Values, host: SandboxHost, report: Report, variables: RunVariables) -> None:
         """Run the drill's program on the host, and complete `report` with its result."""
         schedule = Schedule.parse(options["schedule"]) if options["schedule"] else None
         path, selection = ("", None) if schedule else inputs.local_snapshot(options)
-        package, warnings = inputs.new_version(options, host.server)
+        package, warnings = inputs.new_version(options, host.server, variables)
         with as_saved(path) if path else contextlib.nullcontext("") as snapshot:
             found = host.run(
                 snapshot,

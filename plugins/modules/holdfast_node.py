@@ -95,6 +95,8 @@ options:
     description:
       - The file on the controller to install. It is either an official release of OpenBao or Vault (C(.tar.gz), C(.zip) or C(.deb), with
         its original file name) or a holdfast node archive.
+      - A version such as V(openbao 2.6.2) or V(vault 2.0.1), or a URL, is downloaded into O(archive_cache) and verified. The variables
+        C(holdfast_release_mirror), C(holdfast_release_key) and C(holdfast_release_checksum) apply.
       - V(auto) builds a holdfast archive on the controller for the host's Python. This needs pip and a package index.
       - The task fails before it changes anything if the file is damaged, is built for another CPU architecture, or contains a different
         product from the one that wrote the host's data.
@@ -112,7 +114,7 @@ options:
     default: ~/.cache/holdfast
   python:
     description: The Python interpreter on the host that runs the node, version 3.11 or later. Under systemd it must not be in a home
-      directory.
+      directory. With V(python3), an installation keeps its interpreter, and a new one gets a newer Python if that is too old.
     type: str
     default: python3
   prefix:
@@ -493,6 +495,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED
 from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import redact
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import NoPython
 from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
@@ -558,6 +561,7 @@ SPEC = {
     # - release: the result of _host.release.read, or null for holdfast.
     # - tls, ca: whether these files will exist. A dry run may not be able to read them yet.
     # - looks: the run only inspects the host, so no new server can conflict with other software.
+    # - gets_python: in a dry run, the real run would install a Python first.
     "_given": {"type": "dict"},
 }
 
@@ -581,6 +585,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
             switch=module.params["restart"] or state == "restarted", always=state == "restarted", starts=state != "configured"
         )
     done = node.changes.done
+    if state == "planned" and module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
+        found["lacks_rclone"] = True
     if state == "planned":
         return {"changed": False, "planned": done, "done": [], "network": network, **found}
     return {"changed": bool(done), "done": done, **({"diff": node.changes.diff} if module._diff else {}), **found}
@@ -594,6 +600,8 @@ def main() -> None:
         module.exit_json(**run(module))
     except ArchiveNeeded as exc:
         module.exit_json(changed=False, archive_for=exc.target)
+    except NoPython as exc:
+        module.fail_json(msg=str(exc), lacks_python=True)
     except (RaftError, OSError) as exc:
         module.fail_json(msg=redact(str(exc), module.params["hcl"]))
 

@@ -233,14 +233,15 @@ def inspect(module: AnsibleModule) -> dict[str, t.Any]:
     server = location.locate(module)
     path = program.executable(server)
     kind, version = program.product(module, path)
-    python = Python.of(module, module.params["python"]) if kind == HOLDFAST and module.params["package"] else None
+    home = os.path.dirname(os.path.dirname(path))
+    python = Python.find(module, module.params["python"], home) if kind == HOLDFAST and module.params["package"] else None
     return {
         "program": path,
         "unit": server.unit,
         "files": server.settings.files,
         "product": kind.name,
         "version": version,
-        "installation": os.path.basename(os.path.dirname(os.path.dirname(path))),
+        "installation": os.path.basename(home),
         "processor": platform.machine(),
         "interpreter": sys.executable,
         "python": os.path.realpath(python.path) if python else "",

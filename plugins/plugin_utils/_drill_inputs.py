@@ -20,6 +20,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import HOL
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import DECRYPTED, is_vault_encrypted, seal_key_in, share_bytes
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
 
@@ -66,14 +68,21 @@ def _seal_keys(loader: t.Any, options: Values) -> dict[str, str]:
     return found
 
 
-def new_version(options: Values, server: Values) -> tuple[str, list[str]]:
+def new_version(options: Values, server: Values, variables: RunVariables) -> tuple[str, list[str]]:
     """Return the file to rehearse an upgrade with, or an empty string if the host runs that version, and warnings.
 
     `server` is the result of the module raft_drill.
     """
     if not options["package"]:
         return "", []
-    packages = Packages(options["package"], options["extras"], options["archive_cache"])
+    path = options["package"]
+    if download.is_download(path):
+        version = download.version_in(path)
+        if version and (version.product.name, version.number) == (server["product"], server["version"]):
+            return "", []  # The routine drill needs no download.
+        places = variables.text("holdfast_release_mirror"), variables.text("holdfast_release_key")
+        path = download.fetch(download.Source(path, options["package_checksum"], *places), server["processor"], options["archive_cache"])
+    packages = Packages(path, options["extras"], options["archive_cache"])
     wanted, installation = packages.described(), server["installation"]
     product = wanted.release.server if wanted.release else HOLDFAST.name
     if product != server["product"]:
@@ -86,5 +95,5 @@ def new_version(options: Values, server: Values) -> tuple[str, list[str]]:
             "file for this host, as a host variable"
         )
     if options["package_checksum"] and options["package"] != "auto":
-        verify(options["package"], options["package_checksum"])
+        verify(path, options["package_checksum"])
     return packages.built(server["target"]).path, []

@@ -41,10 +41,7 @@ def package_offered(action: ActionBase, name: str) -> bool:
 
 
 def check_offered(action: ActionBase, name: str) -> None:
-    """Raise Refused if the host uses dnf, and dnf does not offer the package.
-
-    The inspection before a build calls this for a host that has no rclone, if the plan's `schedule` is `present`.
-    """
+    """Raise Refused if the host uses dnf, and dnf does not offer the package."""
     status, error = _run(action, SEARCH, name)
     if status not in (0, OTHER_MANAGER):
         raise Refused(

@@ -19,7 +19,7 @@ from .bucket import Bucket
 from .detector import Detector
 from .lab import NETWORK, OURS, Lab
 from .ledger import Span
-from .packages import ROOT, THEIRS
+from .packages import ROOT, THEIRS, publish
 from .waits import Waits
 
 
@@ -77,6 +77,11 @@ class Actions:
         - `vault`: Vault, whichever product `live` is
         """
         self._lab.release, self._detector.fresh = name, name not in THEIRS
+
+    def mirror(self, release: str) -> None:
+        """Publish an OpenBao or Vault release on a signed mirror, and let later plays install it by its version."""
+        self.release(release)
+        self._lab.variables.update(publish(self._lab.packages.archives[release], self._lab.place / f"mirror-{release}"))
 
     def succeed(self, cluster: str) -> None:
         """Stop the clients, make the cluster the group `old`, and give the name of the cluster that later steps build and migrate to."""

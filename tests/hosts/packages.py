@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import pathlib
@@ -10,6 +11,8 @@ import platform
 import shutil
 import subprocess
 import sys
+import tarfile
+import zipfile
 
 from .images import Failed, image
 
@@ -17,6 +20,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tools"))
 
 from live_server import release as release_file
+from release_mirror import Mirror, Signer
 
 # The platforms that holdfast_node detects on the images, in the format of build_archive.py.
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in (("cp311", "glibc2.36"), ("cp313", "glibc2.41")))
@@ -70,6 +74,28 @@ def prepare(work: pathlib.Path, suites: set[str], releases: set[str], programs: 
         (live / "usr" / "bin").mkdir(parents=True, exist_ok=True)
         shutil.copy(programs[LIVE], live / "usr" / "bin" / service)
     return Packages(images, work / "collections", archives, live)
+
+
+def publish(file: pathlib.Path, place: pathlib.Path) -> dict[str, str]:
+    """Serve a release file from `place` in its publisher's layout, and return the variables that install it."""
+    program, version = file.name.split("_")[:2]
+    product, processor = program.replace("bao", "openbao"), {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
+    stem = f"{product}_{version}_linux_{processor}"
+    path = place / (f"{version}/{stem}.zip" if product == VAULT else f"v{version}/{stem}.tar.gz")
+    path.parent.mkdir(parents=True)
+    if product == VAULT:
+        path.symlink_to(file)
+    else:
+        with zipfile.ZipFile(file) as source, tarfile.open(path, "w:gz", compresslevel=1) as target:
+            target.add(source.extract(program, place), program)
+    with contextlib.closing(Signer()) as signer:
+        signer.publish(path, f"vault_{version}_SHA256SUMS.sig" if product == VAULT else "checksums.txt.gpgsig")
+        (place / "key.asc").write_bytes(signer.key)
+    return {
+        "holdfast_release": f"{product} {version}",
+        "holdfast_release_mirror": Mirror(place).url,
+        "holdfast_release_key": f"{place}/key.asc",
+    }
 
 
 def archive(source: pathlib.Path) -> pathlib.Path:

@@ -51,7 +51,7 @@ class Scenario:
     @property
     def releases(self) -> set[str]:
         """Return the releases that the scenario installs."""
-        return {step.value for step in self.steps if step.action == "release"}
+        return {step.value for step in self.steps if step.action in ("release", "mirror")}
 
     @property
     def programs(self) -> set[str]:

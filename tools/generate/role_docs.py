@@ -48,7 +48,7 @@ The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and t
 """
 COMMON = {
     "holdfast_cluster_name": "Name the cluster. Its keys are in `~/.holdfast/NAME` on the controller.",
-    "holdfast_release": "Install OpenBao or Vault from a release file, instead of holdfast.",
+    "holdfast_release": "Install OpenBao or Vault, such as `openbao 2.6.2`, instead of holdfast.",
     "holdfast_config": "Declare [mounts, policies, auth methods, roles and users](configure.md).",
     "holdfast_seal": "Unseal the servers automatically, for example with `{static: {}}`.",
     "holdfast_audit": "Write an audit log.",

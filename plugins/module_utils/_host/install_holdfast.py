@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -20,6 +21,9 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 MIN_PYTHON = (3, 11)
+DEFAULT_PYTHON = "python3"
+OTHER_PYTHONS = ("python3.14", "python3.13", "python3.12", "python3.11")
+PYTHON_PACKAGE = "python3.12"
 
 # This script runs on the node's interpreter, which may differ from the one that runs this module.
 PROBE_SCRIPT = """
@@ -29,8 +33,12 @@ soabi = sysconfig.get_config_var("SOABI") or ""
 libc = "glibc" + version if name == "glibc" else "musl" if "musl" in soabi or not name else name + version
 target = "cp%d%d-%s-%s" % (*sys.version_info[:2], platform.machine(), libc)
 places = [getattr(sys, "_base_executable", sys.executable), sys.base_prefix, sys.base_exec_prefix]
-print(json.dumps({"version": sys.version_info[:3], "soabi": soabi, "target": target, "places": places}))
+print(json.dumps({"version": sys.version_info[:4], "soabi": soabi, "target": target, "places": places}))
 """
+
+
+class NoPython(RaftError):
+    """An error for a host on which the search finds no suitable Python."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,12 +48,32 @@ class Python:
     - `soabi`: its ABI tag, which is part of the names of its environments.
     - `target`: the wheels that it can use, such as `cp311-x86_64-glibc2.36`.
     - `places`: the paths that its environments depend on.
+    - `is_final`: false for a release candidate or an earlier preview.
     """
 
     path: str
     soabi: str
     target: str
     places: tuple[str, ...]
+    is_final: bool = True
+
+    @classmethod
+    def find(cls, module: AnsibleModule, name: str, installation: str) -> Python:
+        """Return the interpreter `name`. For the default, return that of an existing installation, or else the first suitable one."""
+        if name != DEFAULT_PYTHON:
+            return cls.of(module, name)
+        with contextlib.suppress(RaftError):
+            own = os.path.realpath(f"{installation}/bin/python")
+            return cls.of(module, name if own == os.path.realpath(shutil.which(name) or "/") else own)
+        for candidate in (name, *OTHER_PYTHONS):
+            with contextlib.suppress(RaftError):
+                if (found := cls.of(module, candidate)).is_final:
+                    return found
+        raise NoPython(
+            f"the holdfast server needs Python {'.'.join(map(str, MIN_PYTHON))} or later, and no release candidate. This host has none as "
+            f"{', '.join((name, *OTHER_PYTHONS))}. Nothing was changed. Install one and name it in holdfast_node_python, or deploy OpenBao "
+            "with holdfast_release"
+        )
 
     @classmethod
     def of(cls, module: AnsibleModule, name: str) -> Python:
@@ -63,21 +91,23 @@ class Python:
             raise RaftError(f"{name} is not a working Python interpreter ({''.join(last) or f'status {status}'}). Nothing was changed")
         if tuple(about["version"][:2]) < MIN_PYTHON:
             raise RaftError(
-                f"the host has Python {'.'.join(map(str, about['version']))} as {name}; the node needs {'.'.join(map(str, MIN_PYTHON))} or "
-                "later. Nothing was changed. Name another interpreter of that host with holdfast_node_python"
+                f"the host has Python {'.'.join(map(str, about['version'][:3]))} as {name}; the node needs "
+                f"{'.'.join(map(str, MIN_PYTHON))} or later. Nothing was changed. Name another interpreter with holdfast_node_python"
             )
-        return cls(path, about["soabi"], about["target"], tuple(about.get("places", ())))
+        return cls(path, about["soabi"], about["target"], tuple(about.get("places", ())), about["version"][3:] in ([], ["final"]))
 
 
 class Holdfast:
     """The installer for holdfast, which creates a Python environment from its archive. It implements `installer.Server`."""
 
-    def __init__(self, module: AnsibleModule) -> None:
-        self._module, self._version = module, module.params["_given"]["version"]
+    def __init__(self, module: AnsibleModule, prefix: str) -> None:
+        self._module, self._prefix, self._version = module, prefix, module.params["_given"]["version"]
 
     @functools.cached_property
     def _python(self) -> Python:
-        return Python.of(self._module, self._module.params["python"])
+        if self._module.params["_given"].get("gets_python"):  # This is a dry run, and the real one installs the package first.
+            return Python(PYTHON_PACKAGE, PYTHON_PACKAGE, "", ())
+        return Python.find(self._module, self._module.params["python"], f"{self._prefix}/current")
 
     @property
     def name(self) -> str:

@@ -24,7 +24,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config, conflicts, facts, logrotate
+from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config, conflicts, facts, hardening, logrotate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, keep, kept_text, restore_backup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
@@ -112,7 +112,11 @@ class Node:
         if owed and not self.changes.dry:
             restore_backup(self.paths.kept)
             os.unlink(self.paths.owed)
+        for warning in hardening.warnings(self.kind, config.audit_directories(self.options)):
+            self._module.warn(warning)
         if not self._is_installed(start.home):
+            if not self.options["_given"].get("looks"):
+                hardening.check_fapolicyd(self._module, self.kind, self.prefix)
             self._install(start.home)
             found.update({"archive_for": self._server.target} if self.changes.dry else {})
         self._prepare_host()
@@ -259,7 +263,7 @@ class Node:
         """
         options, paths = self.options, self.paths
         package = options["_given"]
-        self._server: Server = Holdfast(self._module) if self.kind == HOLDFAST else Program(self._module, self.prefix)
+        self._server: Server = Holdfast(self._module, self.prefix) if self.kind == HOLDFAST else Program(self._module, self.prefix)
         home = f"{self.prefix}/{self._server.name}"
         given = config.variables(options)
         stanzas = config.joins(options, paths)
@@ -456,6 +460,8 @@ class Node:
             else:
                 secret = config.hidden(text) != text
                 self.changes.file(path, text, self._server_owner(0o600) if secret else self._owner(0o640), shown=config.hidden)
+        if self.changes.done and not self.changes.dry:
+            hardening.restore_labels(self._module, [self.prefix, paths.config, paths.data, *texts])
 
     def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
         paths, stopped = self.paths, False

@@ -37,7 +37,7 @@ def unmanaged_error(group: str, given: str, service: str, installs: bool) -> str
     if not service and not given and group in PRODUCT_GROUPS:
         return (
             f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If they exist already, "
-            f"set holdfast_service to their systemd unit, such as {group}. For new ones set holdfast_release to their release file. For "
+            f"set holdfast_service to their systemd unit, such as {group}. For new ones set holdfast_release to their version. For "
             f"servers of holdfast, call the group holdfast, or give -e holdfast_group={group}"
         )
     return ""

@@ -132,14 +132,22 @@ SETTINGS = {
     # The servers' software and configuration
     "holdfast_release": Setting(
         "path",
-        "The release file of OpenBao or Vault to install, as it is published: .tar.gz, .zip or .deb. Keep it set for as long as "
-        "the cluster exists.",
+        "The [release](releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or the URL or path of a "
+        ".tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
         f"{CHANGE}, drill",
         "holdfast is installed",
     ),
+    "holdfast_release_mirror": Setting("str", "The URL above the directories of the versions.", f"{CHANGE}, drill", "the publisher's"),
+    "holdfast_release_key": Setting(
+        "str",
+        "A file with the PGP key that signs the releases, or another URL of the publisher's key.",
+        f"{CHANGE}, drill",
+        "the publisher's",
+    ),
     "holdfast_release_checksum": Setting(
         "str",
-        "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list of checksums.",
+        "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list of checksums. "
+        "Without it, a download is verified by its signature.",
         f"{CHANGE}, drill",
         "the file is not verified",
     ),
@@ -377,6 +385,8 @@ ADDED_AFTER_0_2 = (
     "holdfast_old_keys_dir",
     "holdfast_recover_despite_quorum",
     "holdfast_release_checksum",
+    "holdfast_release_key",
+    "holdfast_release_mirror",
     "holdfast_restore_from",
     "holdfast_rotate_seal_key",
     "holdfast_snapshot_schedule",

@@ -46,20 +46,26 @@ def _listed(url: str, name: str) -> str:
     """
     try:
         with urls.open_url(url, timeout=30) as response:
-            lines = [line.strip() for line in response.read().decode("utf-8-sig", "replace").splitlines() if line.strip()]
+            listing = bytes(response.read())
     except (OSError, ValueError, http.client.HTTPException, urls.ConnectionError) as exc:
         reason = getattr(exc, "reason", None) or type(exc).__name__
         raise _error(f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself") from None
-    if len(lines) == 1 and len(lines[0].split()) == 1:
-        return str(lines[0])
-    for line in lines:
+    words = listing.decode("utf-8-sig", "replace").split()
+    if found := words[0] if len(words) == 1 else in_list(listing, name):
+        return found
+    raise _error(
+        f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the checksum itself"
+    )
+
+
+def in_list(listing: bytes, name: str) -> str:
+    """Return the checksum of the file `name` in a list of checksums, or an empty string."""
+    for line in map(str.strip, listing.decode("utf-8-sig", "replace").splitlines()):
         found = re.fullmatch(r"(?P<sum>\w+)\s+\*?(?P<name>.+)", line)
         found = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or found  # BSD format
         if found and os.path.normpath(found["name"]) == name:
             return found["sum"]
-    raise _error(
-        f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the checksum itself"
-    )
+    return ""
 
 
 def _error(reason: str) -> RaftError:

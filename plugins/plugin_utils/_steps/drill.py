@@ -7,10 +7,11 @@
 from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.download import is_download
 
 
 def candidates(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -57,7 +58,8 @@ def _options(plan: Plan, host: str) -> Options:
     variables, own = plan.variables, RunVariables(plan.hostvars[host])
     other_shares, wanted = variables.path("holdfast_restore_shares_file"), variables.text("holdfast_drill_from")
     saved = "" if wanted else variables.path("holdfast_result_snapshot")  # In an AWX workflow, an earlier job may have saved it.
-    packages = [own.path(name) for name in ("holdfast_node_archive", "holdfast_release") if own.text(name) not in ("", "auto")]
+    named = [text for text in map(own.text, ("holdfast_node_archive", "holdfast_release")) if text not in ("", "auto")]
+    packages = [text if is_download(text) else absolute(text) for text in named]
     extras = own.names("holdfast_node_extras" if own.has("holdfast_node_extras") else "holdfast_extras")
     return {
         "path": snapshot_given(plan) or ("" if plan.schedule else saved or plan.paths.snapshots),

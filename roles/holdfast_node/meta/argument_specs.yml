@@ -89,10 +89,12 @@ argument_specs:
       holdfast_node_archive:
         type: path
         description: The file on the controller to install. It is either an official release of OpenBao or Vault (C(.tar.gz),
-          C(.zip) or C(.deb), with its original file name) or a holdfast node archive. V(auto) builds a holdfast archive on
-          the controller for the host's Python. This needs pip and a package index. The task fails before it changes anything
-          if the file is damaged, is built for another CPU architecture, or contains a different product from the one that
-          wrote the host's data.
+          C(.zip) or C(.deb), with its original file name) or a holdfast node archive. A version such as V(openbao 2.6.2)
+          or V(vault 2.0.1), or a URL, is downloaded into O(holdfast_node_archive_cache) and verified. The variables C(holdfast_release_mirror),
+          C(holdfast_release_key) and C(holdfast_release_checksum) apply. V(auto) builds a holdfast archive on the controller
+          for the host's Python. This needs pip and a package index. The task fails before it changes anything if the file
+          is damaged, is built for another CPU architecture, or contains a different product from the one that wrote the host's
+          data.
         default: auto
       holdfast_node_extras:
         type: list
@@ -108,7 +110,8 @@ argument_specs:
       holdfast_node_python:
         type: str
         description: The Python interpreter on the host that runs the node, version 3.11 or later. Under systemd it must not
-          be in a home directory.
+          be in a home directory. With V(python3), an installation keeps its interpreter, and a new one gets a newer Python
+          if that is too old.
         default: python3
       holdfast_node_prefix:
         type: path

@@ -3,7 +3,7 @@
 about: on Debian 11 with firewalld, Vault (or OpenBao) is installed, stores a snapshot, passes the drill and recovers its quorum
 outage: .inf
 steps:
-  - release: live
+  - mirror: live
   - hosts: {vault1: bullseye+firewalls, vault2: bullseye+firewalls, vault3: bullseye+firewalls}
   - shell: systemctl enable --now firewalld && python3 --version
     host: all
