@@ -135,7 +135,8 @@ def hosts() -> list[Part]:
     for path in sorted((ROOT / "tests" / "hosts" / "scenarios").glob("*.yml")):
         scenario = yaml.safe_load(path.read_text())
         if not scenario.get("ci"):
-            needs_program = "service" in scenario or any(step.get("release") in ("live", "older") for step in scenario["steps"])
+            releases = {step.get(action) for step in scenario["steps"] for action in ("release", "mirror")}
+            needs_program = "service" in scenario or bool(releases & {"live", "older"})
             against = version_of(live_server.program()) if needs_program else ""
             command = (sys.executable, "-m", "hosts", path.stem)
             parts.append(Part(f"hosts/{path.stem}", command, "tests", source=str(path.relative_to(ROOT)), against=against))
