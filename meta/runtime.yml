@@ -62,13 +62,6 @@ plugin_routing:
         warning_text: >-
           Use the filter holdfast.raft.members to list the servers.
           This filter keeps working in every later version, and the removal date is only a placeholder.
-  lookup:
-    cluster_lock:
-      deprecation:
-        removal_date: '9999-12-31'
-        warning_text: >-
-          Run the playbooks of this collection, which take the lock themselves.
-          This lookup keeps working in every later version, and the removal date is only a placeholder.
   modules:
     acl_policy:
       action_plugin: holdfast.raft.raft_info

@@ -13,7 +13,7 @@
       holdfast.raft.cluster_plan:
         playbook: decommission
       register: holdfast_plan
-      run_once: true
+      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
 
 - name: Save a last snapshot
   ansible.builtin.import_playbook: snapshot.yml

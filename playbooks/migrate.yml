@@ -17,6 +17,7 @@
       holdfast.raft.cluster_plan:
         playbook: migrate
       register: holdfast_plan
+      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
 
     - name: Give the old cluster's hosts their own plan
       ansible.builtin.set_fact:

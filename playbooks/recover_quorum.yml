@@ -15,7 +15,7 @@
       holdfast.raft.cluster_plan:
         playbook: recover_quorum
       register: holdfast_plan
-      run_once: true
+      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
 
 # From here on no other run on this machine changes the cluster.
 - name: Read the servers' logs

@@ -15,6 +15,7 @@
         playbook: snapshot
         step: plan
       register: holdfast_plan
+      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
 
     - name: Create the snapshot's directory
       ansible.builtin.import_tasks: tasks/create_directories.yml

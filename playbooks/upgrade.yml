@@ -19,7 +19,7 @@
         playbook: upgrade
         step: plan
       register: holdfast_plan
-      run_once: true
+      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
 
     # Check the token before any server is upgraded.
     - name: Refuse a token that may not finish the upgrade

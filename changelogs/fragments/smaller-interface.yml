@@ -2,7 +2,7 @@
 ---
 deprecated_features:
   - raft_certificate - the module is deprecated in favour of ``holdfast_pki``. It prints a warning, and keeps working in every later version.
-  - cluster_lock lookup and the filters argv, conflicts, ephemeral, options and survey - these are deprecated, because no playbook uses
+  - filters argv, conflicts, ephemeral, options and survey - these are deprecated, because no playbook uses
     them. They print a warning, and keep working in every later version. The removal date 9999-12-31 is only a placeholder.
 minor_changes:
   - cluster_plan, on_controller, raft_preflight, snapshot_fetch, snapshot_token, migration_step, migration_convert, migration_target - the

@@ -11,7 +11,7 @@
       holdfast.raft.cluster_plan:
         playbook: "{{ _hf_playbook }}"
       register: holdfast_plan
-      run_once: true
+      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
 
 # From here on no other run on this machine changes the cluster.
 - name: Inspect the hosts

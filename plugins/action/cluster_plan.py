@@ -12,6 +12,7 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
+from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.cluster_plan import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
@@ -22,6 +23,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
     with_api_defaults,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import preload
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.generated import GeneratedFiles
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import (
     HostsWithLocalDefaults,
     WithLocalDefaults,
@@ -31,6 +33,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
@@ -51,6 +54,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         values = task_vars or {}
+        self._generated = GeneratedFiles() if in_execution_environment() else None
         _result, options = self.validate_argument_spec(argument_spec=self.spec)
         given = WithLocalDefaults(values["inventory_hostname"], Templated(without_role_defaults(values), self._templar.template))
         earlier = t.cast(PlanResult, given.get("holdfast_plan") or {})
@@ -73,6 +77,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "changed": False, **self._run_step(plan, options["step"], earlier, use_controller(self, values))}
         except (AnsibleError, RaftError) as exc:
             return {**result, "failed": True, "msg": with_needed_policies(str(exc), plan.playbook)}
+        except OSError as exc:
+            return {**result, "failed": True, "msg": f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again"}
 
     def _check_variables(self, plan: Plan, values: Values) -> None:
         """Warn about ignored variables. Raise RaftError if one that the playbook uses cannot be templated for a host of the play.
@@ -91,11 +97,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             check_templates(self._templar, host, of_host, names)
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
-        # The previous play has validated the run, and the files that it checked may have changed since.
-        validated = name != "read" and earlier.get("playbook") == plan.playbook
-        if name in PLANNING_STEPS and not validated and (fault := first_error(plan)):
-            raise RaftError(fault)
-
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
             api = plan.api() if name in PLANNING_STEPS else earlier["api"]
             return run_module(
@@ -106,6 +107,18 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 **with_api_defaults(module, options, {**api, "token": plan.variables.text("holdfast_token")}),
             )
 
+        if name in ("read", "plan"):
+            jobs.check_home(plan, run)
+            jobs.check_generated(plan, run, self._generated.paths() if self._generated else ())
+        # The previous play has validated the run, and the files that it checked may have changed since.
+        validated = name != "read" and earlier.get("playbook") == plan.playbook
+        if name in PLANNING_STEPS and not validated and (fault := first_error(plan)):
+            raise RaftError(fault)
         function = step(plan.playbook, name)
         found = dict(function(plan, run, earlier)) if function else {}
+        if name == "plan" and in_execution_environment():
+            jobs.check_planned_keys(plan, t.cast(PlanResult, found))
+            jobs.mark_new_home(plan, run, t.cast(PlanResult, found))
+        if name == "show" and not found["key_fault"]:
+            jobs.mark_home(plan, run)
         return {"versions": earlier.get("versions", []), **plan.described(), **found} if name in PLANNING_STEPS else found

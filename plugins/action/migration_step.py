@@ -47,11 +47,8 @@ class ActionModule(PlanAction):
             self._task.check_mode = plan.check_mode and module not in WRITING_TEMPORARY_FILES
             return run_module(self, values, module, tolerate, **options)
 
-        try:
-            migration = Migration(Clusters(plan, run), earlier, self._open_copy)
-            found = getattr(migration, name)()
-        except OSError as exc:
-            raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again") from exc
+        migration = Migration(Clusters(plan, run), earlier, self._open_copy)
+        found = getattr(migration, name)()
         return {**cleared, **found, **migration.plays(), "changed": migration.changed}
 
 

@@ -10,10 +10,6 @@ DOCUMENTATION = r"""
 name: cluster_lock
 short_description: Wait until no other playbook changes a cluster
 version_added: 0.1.0
-deprecated:
-  removed_at_date: '9999-12-31'
-  why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
-  alternative: Run the playbooks of this collection, which take the lock themselves.
 author:
   - The holdfast developers (@holdfast)
 description:
@@ -24,10 +20,11 @@ description:
   - Does nothing in check mode.
 options:
   _terms:
-    description: A path that is unique to the cluster, such as the directory of its keys. Symbolic links are resolved.
+    description:
+      - A path that is unique to the cluster, such as the directory of its keys. Symbolic links are resolved.
+      - Without a path, only an AWX job takes a lock, on the C(holdfast_home) of the task's host. Jobs with that home then take turns.
     type: list
     elements: str
-    required: true
   holder:
     description: Return an identifier of the lock instead of taking it. Two runs with the same identifier never change the cluster at the
       same time.
@@ -48,10 +45,17 @@ _raw:
   elements: str
 """
 
+import contextlib
 import typing as t
 
+from ansible.errors import AnsibleError
 from ansible.plugins.lookup import LookupBase
 
+from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import WithLocalDefaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import home_of
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold, holder
 
 
@@ -60,7 +64,17 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
         """Block until the lock is held, or return its identifier if `holder` is set."""
+        cluster = terms[0] if terms else self._home_of_job(variables or {})
         if kwargs.get("holder"):
-            return [holder(terms[0])]
-        hold(terms[0])
+            return [holder(cluster)]
+        if terms or cluster:
+            hold(cluster)
         return ["locked"]
+
+    def _home_of_job(self, variables: dict[str, t.Any]) -> str:
+        """Return the cluster's home if this is an AWX job, and otherwise an empty string."""
+        if in_execution_environment():
+            with contextlib.suppress(AnsibleError):  # The plan reports a bad variable.
+                given = RunVariables(WithLocalDefaults(variables["inventory_hostname"], Templated(variables, self._templar.template)))
+                return home_of(given, given.text("holdfast_cluster_name", "holdfast"))
+        return ""

@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeySt
 
 EPHEMERAL_SIGNS = ("AWX_PRIVATE_DATA_DIR", "AWX_ISOLATED_DATA_DIR")
 ENTRYPOINT = "/opt/builder/bin/entrypoint"
+PERSISTENT = "HOLDFAST_PERSISTENT_PATHS"  # The action plugins set this from holdfast_persistent_paths.
 JOB = "/runner"  # AWX's private directory for one job
 # non-persistent file systems; overlay is the container's own, or a mount with option O
 IN_MEMORY = ("tmpfs", "ramfs", "overlay", "squashfs")
@@ -30,9 +31,13 @@ def in_execution_environment() -> bool:
 def is_mounted(path: str, table: str) -> bool:
     """Return whether `path` is on a persistent mount in the container. `table` is the content of `/proc/self/mountinfo`."""
     place = os.path.realpath(os.path.expanduser(path))
-    given = [os.environ.get(sign) for sign in EPHEMERAL_SIGNS]
-    if any(_below(place, os.path.realpath(own)) for own in (JOB, "/tmp", "/var/tmp", tempfile.gettempdir(), *given) if own):
-        return False
+    for directories, persists in (
+        ([JOB, *map(os.environ.get, EPHEMERAL_SIGNS)], False),
+        (os.environ.get(PERSISTENT, "").split(os.pathsep), True),
+        (["/tmp", "/var/tmp", tempfile.gettempdir()], False),
+    ):
+        if any(_below(place, os.path.realpath(directory)) for directory in directories if directory):
+            return persists
     found, mount = ("", "", ""), "/"
     for line in table.splitlines():
         before, _dash, after = line.partition(" - ")
@@ -52,7 +57,7 @@ def is_ephemeral(path: str) -> bool:
         with open("/proc/self/mountinfo", encoding="utf-8", errors="surrogateescape") as stream:
             return not is_mounted(path, stream.read())
     except OSError:
-        return True
+        return not is_mounted(path, "")
 
 
 def fault(path: str, way_out: str = "") -> str:
@@ -66,7 +71,7 @@ def fault(path: str, way_out: str = "") -> str:
     return (
         f"{path} would be written inside an execution environment, which is thrown away after the job: {other}name a path that is "
         "mounted into it (in the playbooks: holdfast_home, or the variable for this path). If this path is persistent anyway, set "
-        "allow_ephemeral (in the playbooks: holdfast_allow_ephemeral)"
+        "allow_ephemeral (in the playbooks: list it in holdfast_persistent_paths)"
     )
 
 

@@ -13,8 +13,10 @@ import typing as t
 from ansible.errors import AnsibleUndefinedVariable
 from ansible.plugins.action import ActionBase
 
+from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import PERSISTENT
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
 
 Values = t.Dict[str, t.Any]
@@ -71,6 +73,9 @@ def use_controller(action: ActionBase, values: Values) -> Values:
     """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
     action._connection = action._shared_loader_obj.connection_loader.get("ansible.builtin.local", action._play_context, None)
     fork_modules(action)
+    given = RunVariables(Templated(values, action._templar.template))
+    if paths := given.names("holdfast_persistent_paths"):
+        os.environ[PERSISTENT] = os.pathsep.join(map(absolute, paths))  # This process ends with the task.
     return {**values, "ansible_python_interpreter": sys.executable}
 
 

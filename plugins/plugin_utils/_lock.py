@@ -5,27 +5,32 @@
 """A lock that lets only one playbook at a time change a cluster.
 
 The lock is a name that ansible-playbook binds in Linux's abstract socket namespace. It leaves no file behind, and the kernel releases it
-however the process ends. It covers only one machine or container. playbooks/tasks/gate.yml keeps runs on different machines from
-restarting servers at the same time, and `holder` identifies the run there.
+however the process ends. It covers only one machine or container, so AWX jobs also lock a file in the cluster's home.
+playbooks/tasks/gate.yml keeps runs on different machines from restarting servers at the same time, and `holder` identifies the run there.
 """
 
 from __future__ import annotations
 
 import contextlib
 import errno
+import fcntl
 import hashlib
 import os
 import socket
 import time
+import typing as t
 
 from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.utils.display import Display
 
+from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
+
 POLL_INTERVAL_S = 0.5
 LOCK_TIMEOUT_S = 3600.0  # Longer than the longest build or restore.
+LOCK_FILE = ".lock"
 
-_held: dict[str, socket.socket] = {}
+_held: dict[str, socket.socket | t.BinaryIO] = {}
 
 
 def _release() -> None:
@@ -52,7 +57,7 @@ def holder(cluster: str) -> str:
 
 def _bind(cluster: str) -> bool:
     """Try to take the lock, and return False if another process holds it. Systems other than Linux have no lock."""
-    if cluster in _held:
+    if _name(cluster) in _held:
         return True
     place = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     try:
@@ -60,8 +65,37 @@ def _bind(cluster: str) -> bool:
     except OSError as exc:
         place.close()
         return exc.errno != errno.EADDRINUSE
-    _held[cluster] = place
+    _held[_name(cluster)] = place
     return True
+
+
+def _lock_file(home: str) -> str:
+    """Try to lock the file in the cluster's home. Return the name of the run that holds it instead, or "".
+
+    Only jobs create the file. Other runs use it if it exists.
+    """
+    path = os.path.join(os.path.realpath(home), LOCK_FILE)
+    if path in _held or not os.path.isabs(home) or not (in_execution_environment() or os.path.exists(path)):
+        return ""
+    try:
+        os.makedirs(home, mode=0o700, exist_ok=True)
+        with contextlib.ExitStack() as stack:
+            file = stack.enter_context(os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+b", buffering=0))
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                return file.read(100).decode("utf-8", "replace") or "Another job"
+            if not os.fstat(file.fileno()).st_nlink:  # The playbook clean has just removed it.
+                return "Another job"
+            stack.pop_all()
+        _held[path] = file
+        file.truncate(0)
+        job = os.environ.get("JOB_ID")
+        file.write((f"Job {job} of AWX" if job else f"A playbook on {socket.gethostname()}").encode())
+    except OSError as exc:
+        if os.access(home, os.W_OK):  # Otherwise this run cannot change the home.
+            Display().warning(f"{path} cannot be used as a lock ({exc.strerror}). Launch this cluster's jobs one after another")
+    return ""
 
 
 def hold(cluster: str) -> None:
@@ -71,10 +105,11 @@ def hold(cluster: str) -> None:
     """
     if context.CLIARGS.get("check"):
         return
-    deadline = time.monotonic() + LOCK_TIMEOUT_S
-    if not _bind(cluster):
-        Display().display(f"Another playbook is changing the cluster of {cluster}: waiting for it to finish.")
-    while not _bind(cluster):
+    deadline, announced = time.monotonic() + LOCK_TIMEOUT_S, ""
+    while other := _lock_file(cluster) if _bind(cluster) else "Another playbook":
+        if other != announced:
+            Display().display(f"{other} is changing the cluster of {cluster}: waiting for it to finish.")
+            announced = other
         if time.monotonic() > deadline:
             raise AnsibleLookupError(f"another playbook is still changing the cluster of {cluster}; nothing was changed")
         time.sleep(POLL_INTERVAL_S)

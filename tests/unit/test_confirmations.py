@@ -72,5 +72,5 @@ def test_keys_are_not_stored_in_an_awx_container(
     assert "Nothing was restored" in text
     assert (
         "inside an execution environment"
-        not in play("restore", *inventory, *given, "-e", "holdfast_allow_ephemeral=true", home=tmp_path)[1]
+        not in play("restore", *inventory, *given, "-e", f"holdfast_persistent_paths={tmp_path}", home=tmp_path)[1]
     )

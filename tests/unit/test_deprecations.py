@@ -23,7 +23,6 @@ CONDITIONS = {
     "ephemeral": "playbook_dir | holdfast.raft.ephemeral == ''",
     "options": "['/hosts.yml'] | holdfast.raft.options is search('-i .*hosts.yml')",
     "survey": "({'a': {}} | holdfast.raft.survey(['a'], []))[0].url == 'https://a:8200'",
-    "cluster_lock": "lookup('holdfast.raft.cluster_lock', playbook_dir) == 'locked'",
 }
 
 
@@ -58,8 +57,8 @@ def test_no_playbook_warns_when_it_is_loaded(tmp_path: pathlib.Path) -> None:
 def test_nothing_in_the_collection_uses_a_deprecated_plugin() -> None:
     """Ansible loads filters, lookups and included tasks only when it reaches them, so search the files too."""
     names = "|".join(DEPRECATED)
-    use = re.compile(rf"holdfast\.raft\.({names})\b|\| *({names})\b|[\"'](raft_certificate|cluster_lock)[\"']")
+    use = re.compile(rf"holdfast\.raft\.({names})\b|\| *({names})\b|[\"']raft_certificate[\"']")
     files = [path for place in ("playbooks", "roles", "inventories", "awx", "extensions") for path in (ROOT / place).rglob("*.yml")]
     files += (ROOT / "plugins").rglob("*.py")
     found = {path.stem for path in files if use.search(path.read_text())}
-    assert found == {"raft_certificate", "cluster_lock"}, "only their own examples may use them"
+    assert found == {"raft_certificate"}, "only their own examples may use them"

@@ -17,6 +17,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 
+DEFAULT_HOMES = "~/.holdfast"
+
 Environment = t.Mapping[str, str]
 
 
@@ -106,7 +108,7 @@ class ControllerPaths:
     @classmethod
     def of(cls, given: RunVariables, name: str, ours: bool, environment: Environment) -> ControllerPaths:
         """Derive the paths of the cluster `name` from the run's variables."""
-        home = given.path("holdfast_home", f"~/.holdfast/{name}")
+        home = home_of(given, name)
         secrets = given.path("holdfast_secrets_dir", f"{home}/secrets")
         keys, state = Keys.of(given, secrets, environment), given.path("holdfast_state_dir")
         snapshots = given.path("holdfast_snapshot_dir", f"{home}/snapshots")
@@ -136,6 +138,11 @@ class ControllerPaths:
         return f"{self.home}/out-of-service"
 
     @property
+    def mark(self) -> str:
+        """Return the path of the file in which AWX jobs record the cluster that this home belongs to."""
+        return f"{self.home}/cluster.json"
+
+    @property
     def seal_key(self) -> str:
         """Return the path of the static seal key that this collection generates."""
         return f"{self.secrets}/seal.key"
@@ -163,6 +170,11 @@ class ControllerPaths:
     def environment(self) -> str:
         """Return the path of the file with shell variables for the cluster's clients."""
         return f"{self.home}/env"
+
+
+def home_of(given: RunVariables, name: str) -> str:
+    """Return the directory of the cluster `name` on the controller."""
+    return given.path("holdfast_home", f"{DEFAULT_HOMES}/{name}")
 
 
 def _old_keys(parents: t.Sequence[str], state: str) -> str:

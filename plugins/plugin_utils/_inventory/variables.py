@@ -73,9 +73,17 @@ SETTINGS = {
     ),
     "holdfast_allow_ephemeral": Setting(
         "bool",
-        "Allow writing keys, certificates and snapshots to a path in an AWX job's container that is not known to be mounted.",
+        "Allow an AWX job to write snapshots, certificates and the keys of a new throw-away cluster to a path that ends with the job.",
         f"{BUILD}, rotate_certificates, snapshot, restore, decommission, rekey",
         "false",
+    ),
+    "holdfast_persistent_paths": Setting(
+        "list", "Directories that [outlast an AWX job](awx-home.md), although they are not detected as mounts."
+    ),
+    "holdfast_adopt_home": Setting(
+        "bool",
+        "Let one AWX job use a holdfast_home that is empty or was another cluster's, and mark it as this cluster's.",
+        default="false",
     ),
     "holdfast_snapshot_dir": Setting("path", "Directory of snapshots.", default="snapshots in holdfast_home"),
     "holdfast_old_keys_dir": Setting(
@@ -347,7 +355,9 @@ ROLE_ONLY = {
 LOCATION_VARIABLES = tuple(
     name
     for name, setting in SETTINGS.items()
-    if setting.playbooks == "all" and name not in ("holdfast_token", "holdfast_wait_timeout") and not name.endswith("_url")
+    if setting.playbooks == "all"
+    and name not in ("holdfast_token", "holdfast_wait_timeout", "holdfast_adopt_home")
+    and not name.endswith("_url")
 )
 # The playbooks that each playbook imports, or whose tasks it shares.
 INCLUDED = {
@@ -365,6 +375,8 @@ PREFIX = "holdfast_"
 # Inventories that are older than these variables may use a similar name for something else, so that is never an error.
 ADDED_AFTER_0_2 = (
     "holdfast_accept_policies",
+    "holdfast_adopt_home",
+    "holdfast_persistent_paths",
     "holdfast_back",
     "holdfast_convert",
     "holdfast_leave_behind",

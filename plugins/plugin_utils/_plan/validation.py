@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 Rule = t.Callable[[Plan], str]
@@ -158,7 +159,7 @@ def check_seal_key_rotation(plan: Plan) -> str:
         reason = f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built the cluster"
     elif is_vault_encrypted(plan.seal_key):
         reason = f"cannot write {plan.seal_key} back encrypted. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
-    elif not plan.variables.flag("holdfast_allow_ephemeral") and (fault := _ephemeral.fault(plan.seal_key)):
+    elif fault := _ephemeral.fault(plan.seal_key):
         reason = f"would lose the new key: {fault}"
     else:
         return check_managed_servers(plan) or check_unique_settings(plan)
@@ -202,11 +203,15 @@ def check_restore_confirmation(plan: Plan) -> str:
 
 def check_key_storage(plan: Plan) -> str:
     """Refuse to store the snapshot's keys on ephemeral storage. After the restore they are the only valid keys."""
-    path = plan.paths.keys.shares_file
-    if not path or not plan.variables.text("holdfast_restore_shares_file") or plan.variables.flag("holdfast_allow_ephemeral"):
-        return ""
-    fault = _ephemeral.fault(path)
+    replaces = plan.variables.text("holdfast_restore_shares_file")
+    fault = jobs.lost_key_error(plan.paths.keys.shares_file, plan.paths.old_keys) if replaces else ""
     return f"{fault}. Nothing was restored" if fault else ""
+
+
+def check_new_key_storage(plan: Plan) -> str:
+    """Refuse to replace the cluster's keys if the new ones would end with the job, or the old ones, which open earlier snapshots."""
+    fault = jobs.lost_key_error(plan.paths.keys.shares_file, plan.paths.old_keys, plan.paths.shares if plan.pgp_keys else "")
+    return f"{fault}. Nothing was changed" if fault else ""
 
 
 def check_key_encryption(plan: Plan) -> str:
@@ -221,8 +226,10 @@ def check_key_encryption(plan: Plan) -> str:
 
 
 def check_old_keys_directory(plan: Plan) -> str:
-    """Refuse to keep the keys of old snapshots inside holdfast_state_dir, which is deleted with the cluster."""
+    """Refuse to keep the keys of old snapshots inside holdfast_state_dir, which is deleted with the cluster, or inside a job."""
     places = plan.paths
+    if any(map(jobs.persists, (places.keys.shares_file, places.seal_key))) and (fault := jobs.lost_key_error(places.old_keys)):
+        return f"{fault}. Nothing was changed"
     if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
         return ""
     return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
@@ -352,9 +359,9 @@ def check_config_is_set(plan: Plan) -> str:
 
 
 def check_export_file(plan: Plan) -> str:
-    """Refuse an export without a file."""
-    if plan.variables.path("holdfast_export_file"):
-        return ""
+    """Refuse an export without a file, or into one that ends with the job."""
+    if path := plan.variables.path("holdfast_export_file"):
+        return "" if plan.variables.flag("holdfast_allow_ephemeral") else _ephemeral.fault(path)
     return "Name the file for the export, such as -e holdfast_export_file=config.yml"
 
 
@@ -414,7 +421,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
         check_schedule,
     ),
     "rolling_restart": (*BUILD, check_hook_files),
-    "rekey": (check_seal_key_rotation, check_schedule),
+    "rekey": (check_seal_key_rotation, check_new_key_storage, check_schedule),
     "shrink": (check_managed_servers, check_removed_hosts, check_removed_hosts_cluster),
     "recover_quorum": (
         check_managed_servers,

@@ -14,6 +14,7 @@ import glob
 import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import LOCK_FILE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall
@@ -73,6 +74,7 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     shares = paths.keys.shares_file
     files = [shares, f"{shares}.pending", f"{shares}.lock"] if shares else []
     files += [paths.shares, paths.seal_key, paths.previous_seal_key, paths.environment, paths.migration, paths.out_of_service]
+    files += [paths.mark, f"{paths.home}/{LOCK_FILE}"]
     if paths.state and not _has_other_servers(paths.state):
         files.append(paths.state)
     gone = [

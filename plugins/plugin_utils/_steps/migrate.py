@@ -9,16 +9,18 @@ from __future__ import annotations
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import as_restore, old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restore
 
 
-def both_clusters(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def both_clusters(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Read the old cluster from the inventory. Raise RaftError if the two clusters do not allow a migration."""
     old = old_plan(plan)
     if fault := rules.inventory_error(old, as_restore(plan, old)):
         raise RaftError(fault)
+    jobs.check_home(old, run_module)
     return {"old_plan": dict(old.described()), "old_home": old.paths.home, "everybody": [*plan.wanted, *old.wanted]}
 
 

@@ -52,11 +52,17 @@ def test_encrypted_keys_are_not_replaced_by_plain_ones(tmp_path: pathlib.Path) -
     assert "Encrypt it first" in rules.inventory_error(*both(tmp_path, holdfast_shares_file=f"{tmp_path}/encrypted"))
 
 
-@pytest.mark.parametrize("file", ["old/out-of-service", "new/out-of-service", "new/secrets/init.json"])
-def test_the_record_and_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, file: str) -> None:
+@pytest.mark.parametrize("file", ["old/out-of-service", "new/out-of-service"])
+def test_the_record_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, file: str) -> None:
     monkeypatch.setattr(_ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/{file}" else "")
     assert "it is in a container" in rules.inventory_error(*both(tmp_path))
     assert rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=True)) == ""
+
+
+@pytest.mark.parametrize("allowed", [False, True])
+def test_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, allowed: bool) -> None:
+    monkeypatch.setattr(_ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/new/secrets/init.json" else "")
+    assert "init.json would be written" in rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=allowed))
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,40 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Detection of the files in which an inventory's lookups store the secrets that they generate."""
+
+from __future__ import annotations
+
+import os
+import sys
+import traceback
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import DEFAULT_HOMES
+
+PASSWORD_LOOKUP = os.path.join("lookup", "password.py")
+
+
+class GeneratedFiles:
+    """The files that are created from now on: anywhere by the lookup `password`, and below ~/.holdfast by anything.
+
+    An audit hook cannot be removed, so this is only for a task's worker process.
+    """
+
+    def __init__(self) -> None:
+        self._before, self._opened = _in_default_homes(), set[str]()
+        sys.addaudithook(self._observe)
+
+    def paths(self) -> set[str]:
+        return set(filter(os.path.isfile, self._opened)) | (_in_default_homes() - self._before)
+
+    def _observe(self, event: str, arguments: tuple[t.Any, ...]) -> None:
+        if event != "open" or isinstance(arguments[0], int) or not arguments[2] & os.O_CREAT or os.path.exists(arguments[0]):
+            return
+        if any(frame.f_code.co_filename.endswith(PASSWORD_LOOKUP) for frame, _line in traceback.walk_stack(sys._getframe())):
+            self._opened.add(os.path.abspath(os.fsdecode(arguments[0])))
+
+
+def _in_default_homes() -> set[str]:
+    return {os.path.join(parent, name) for parent, _directories, names in os.walk(os.path.expanduser(DEFAULT_HOMES)) for name in names}

@@ -1,0 +1,145 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks that keep an AWX job from losing a key, and from using the wrong home. See decision 46."""
+
+from __future__ import annotations
+
+import json
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+ANY_HOME = ("status", "seal")  # They must work in an emergency, and write nothing on the controller.
+READING = ("unseal", "drill", "export_config", "policies")  # An empty home misleads none of them.
+APPLYING = ("build", "configure")  # They give the cluster the secrets that the inventory generates.
+ADOPT = "run this job once with holdfast_adopt_home=true"
+
+
+class Mark(t.NamedTuple):
+    """The cluster that a home belongs to. The ID is empty if no server has told it."""
+
+    name: str
+    cluster_id: str
+    servers: list[str]
+
+    def is_same_cluster(self, other: Mark) -> bool:
+        """Compare two marks. A restore changes the ID, and new hosts change the addresses, so one match is enough."""
+        if set(self.servers) & set(other.servers):
+            return True
+        return self.cluster_id == other.cluster_id if self.cluster_id and other.cluster_id else self.name == other.name
+
+
+def persists(path: str) -> bool:
+    """Return whether a path is a file, or a directory with content, that outlasts the job."""
+    return bool(os.listdir(path) if os.path.isdir(path) else os.path.exists(path)) and not _ephemeral.fault(path)
+
+
+def lost_key_error(*paths: str) -> str:
+    """Return an error message if keys of an existing cluster would be written to one of these paths, and end with the job."""
+    lost = next((path for path in paths if path and _ephemeral.fault(path)), "")
+    return lost and (
+        f"{lost} would be written inside an execution environment, which is thrown away after the job, and the cluster needs the keys in "
+        "it. Use a mounted path: set holdfast_home, or the variable for this path. If the path is persistent anyway, list it in "
+        "holdfast_persistent_paths. holdfast_allow_ephemeral covers only the keys of a new cluster"
+    )
+
+
+def check_home(plan: Plan, run_module: RunModule) -> None:
+    """Raise RaftError if a job's home is another cluster's, or is empty although the cluster has been built."""
+    paths = plan.paths
+    if not _has_mounted_home(plan) or plan.playbook in ANY_HOME:
+        return
+    if plan.variables.flag("holdfast_adopt_home"):
+        mark_home(plan, run_module)
+    elif mark := _read_mark(paths.mark):
+        if not mark.is_same_cluster(_present_mark(plan, run_module)):
+            raise RaftError(
+                f"{paths.home} belongs to another cluster: {mark.name}, at {', '.join(mark.servers)}. Nothing was changed. Give each "
+                f"cluster its own holdfast_home. If this cluster replaces that one, {ADOPT}"
+            )
+    elif plan.playbook not in READING and not plan.foreign(installs=True) and _is_empty(plan) and _exists(plan, run_module):
+        raise RaftError(
+            f"{paths.home} has none of the files of the cluster {plan.name}, which has been built already. The job may run on another "
+            "execution node, or with another volume. Nothing was changed. Mount the same directory into every job, or copy the files "
+            f"from the controller that built the cluster. If this is to be its only home, {ADOPT}"
+        )
+
+
+def mark_new_home(plan: Plan, run_module: RunModule, planned: PlanResult) -> None:
+    """Mark the home before a cluster is built. With external keys and certificates, an interrupted build leaves no other file there."""
+    if plan.playbook == "build" and planned.get("initialized") is False and not _has_data(plan):
+        mark_home(plan, run_module)
+
+
+def mark_home(plan: Plan, run_module: RunModule) -> None:
+    """Record in a job's home that it belongs to this cluster."""
+    if _has_mounted_home(plan) and not plan.check_mode and plan.playbook not in ANY_HOME and os.access(plan.paths.home, os.W_OK):
+        _files.write(plan.paths.mark, json.dumps(_present_mark(plan, run_module)._asdict()).encode(), 0o600)
+
+
+def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
+    """Raise RaftError if the inventory's lookups have `created` files that end with the job, unless a throw-away cluster is built."""
+    lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook in APPLYING else []
+    if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or _exists(plan, run_module)):
+        raise RaftError(
+            f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is thrown away after the "
+            "job. Nobody would know that secret. Nothing was changed. Let the lookup write below a mounted holdfast_home"
+        )
+
+
+def check_planned_keys(plan: Plan, planned: PlanResult) -> None:
+    """Raise RaftError if the plan gives an existing cluster a seal key or a CA that ends with the job."""
+    if not (planned.get("initialized") or _has_data(plan)):
+        return
+    pki, ca_key = planned.get("pki") or {}, f"{plan.paths.certificates.directory}/ca.key"
+    new_ca = planned.get("certificates_due") and pki and (pki.get("ca_rotation") or not os.path.isfile(ca_key))
+    if fault := lost_key_error(plan.seal_key if planned.get("seal_key_due") else "", ca_key if new_ca else ""):
+        raise RaftError(f"{fault}. Nothing was changed")
+
+
+def _has_mounted_home(plan: Plan) -> bool:
+    return _ephemeral.in_execution_environment() and not _ephemeral.fault(plan.paths.home)
+
+
+def _is_empty(plan: Plan) -> bool:
+    """Return whether the job has no file that an earlier playbook wrote. A lookup may have written others a moment ago."""
+    paths = plan.paths
+    places = (paths.keys.shares_file, paths.seal_key, paths.certificates.directory, paths.snapshots, paths.old_keys, paths.environment)
+    return not any(map(persists, places))
+
+
+def _exists(plan: Plan, run_module: RunModule) -> bool:
+    """Return whether the cluster has been initialized. A stopped server counts once its host has been inspected."""
+    return _has_data(plan) or any(node["initialized"] for node in _nodes(plan, run_module))
+
+
+def _has_data(plan: Plan) -> bool:
+    return any((plan.hostvars[host].get("_holdfast_node_seen") or {}).get("has_data") for host in plan.wanted)
+
+
+def _nodes(plan: Plan, run_module: RunModule) -> list[ModuleResult]:
+    """Return the state of each server. No secret is sent, and the wrong home has no CA with which to verify the certificates."""
+    anonymous = {"token": "", "token_file": "", "token_command": [], "ca_cert": "", "validate_certs": False}
+    return list(run_module("raft_info", tolerate=True, url=plan.api()["url"], probe=False, timeout=5, **anonymous).get("nodes", ()))
+
+
+def _present_mark(plan: Plan, run_module: RunModule) -> Mark:
+    identity = next((node["cluster_id"] for node in _nodes(plan, run_module) if node["cluster_id"]), "")
+    return Mark(plan.name, identity, plan.api()["url"])
+
+
+def _read_mark(path: str) -> Mark | None:
+    try:
+        with open(path, encoding="utf-8-sig") as stream:
+            found = json.load(stream)
+        return Mark(found["name"], found["cluster_id"], list(map(str, found["servers"])))
+    except FileNotFoundError:
+        return None
+    except (ValueError, TypeError, KeyError):
+        raise RaftError(f"{path} is damaged. Nothing was changed. If this is the cluster's home, {ADOPT}") from None

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the checks that keep an AWX job from losing a key, and from using the wrong home."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, validation
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan
+
+LOST = "/runner/lost"
+OTHERS = ["https://other:8200"]
+STOPPED = {"n1": {"_holdfast_node_seen": {"has_data": True}}}
+
+
+@pytest.fixture
+def job(tmp_path, monkeypatch):
+    """Provide a function that returns the plan of a job whose home is the mount `tmp_path`."""
+    monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
+    monkeypatch.setenv(_ephemeral.PERSISTENT, f"{tmp_path}:/runner")
+    return lambda playbook, **given: plan(playbook, **{"holdfast_home": str(tmp_path), **given})
+
+
+def servers(initialized=True, cluster_id="ours"):
+    return Servers(raft_info={"nodes": [{"initialized": initialized, "cluster_id": cluster_id}]})
+
+
+def outcome(refused, message):
+    return pytest.raises(RaftError, match=message) if refused else contextlib.nullcontext()
+
+
+@pytest.mark.parametrize("place", ["holdfast_shares_file", "holdfast_old_keys_dir"])
+@pytest.mark.parametrize("playbook", ["rekey", "restore"])
+def test_no_flag_lets_a_job_lose_the_keys_of_a_cluster(job, playbook, place):
+    given = {"holdfast_allow_ephemeral": True, "holdfast_snapshot_file": __file__, "holdfast_restore_shares_file": __file__}
+    assert validation.first_error(job(playbook, **given)) == ""
+    assert validation.first_error(job(playbook, **given, **{place: LOST})).startswith(f"{LOST} would be written")
+
+
+def test_the_keys_of_snapshots_do_not_move_into_the_job(job, tmp_path):
+    given = {"holdfast_shares_file": f"{tmp_path}/keys", "holdfast_old_keys_dir": LOST, "holdfast_clean": "holdfast"}
+    assert validation.first_error(job("clean", **given)) == ""
+    (tmp_path / "keys").touch()
+    assert LOST in validation.first_error(job("clean", **given))
+
+
+@pytest.mark.parametrize(
+    ("planned", "refused"),
+    [
+        ({"initialized": False, "seal_key_due": True, "certificates_due": True, "pki": {"path": LOST}}, False),
+        ({"initialized": True, "seal_key_due": True}, True),
+        ({"initialized": True, "certificates_due": True, "pki": {"path": LOST}}, True),
+        ({"initialized": True, "certificates_due": False, "pki": {"path": LOST}}, False),
+    ],
+)
+def test_only_a_new_cluster_may_lose_its_seal_key_or_ca(job, planned, refused):
+    given = {"holdfast_seal": {"static": {}}, "holdfast_allow_ephemeral": True}
+    jobs.check_planned_keys(job("build", **given), planned)
+    with outcome(refused, "only the keys of a new cluster"):
+        jobs.check_planned_keys(job("build", holdfast_home=LOST, **given), planned)
+
+
+@pytest.mark.parametrize(
+    ("playbook", "allowed", "initialized", "refused"),
+    [("build", False, False, True), ("build", True, False, False), ("configure", True, True, True), ("recover_quorum", False, True, False)],
+)
+def test_a_generated_secret_must_persist(job, tmp_path, playbook, allowed, initialized, refused):
+    run = job(playbook, holdfast_allow_ephemeral=allowed)
+    jobs.check_generated(run, servers(initialized), [f"{tmp_path}/password"])
+    with outcome(refused, "has generated"):
+        jobs.check_generated(run, servers(initialized), [LOST])
+
+
+@pytest.mark.parametrize(
+    ("name", "marked_id", "addresses", "present_id", "refused"),
+    [
+        ("renamed", "before a restore", URLS[:1], "ours", False),
+        ("renamed", "ours", OTHERS, "ours", False),
+        ("holdfast", "lost", OTHERS, "", False),
+        ("holdfast", "theirs", OTHERS, "ours", True),
+        ("staging", "theirs", OTHERS, "", True),
+    ],
+)
+def test_the_home_of_another_cluster_is_refused(job, tmp_path, name, marked_id, addresses, present_id, refused):
+    (tmp_path / "cluster.json").write_text(json.dumps({"name": name, "cluster_id": marked_id, "servers": addresses}))
+    jobs.check_home(job("seal"), Servers())
+    with outcome(refused, "belongs to another cluster"):
+        jobs.check_home(job("snapshot"), servers(cluster_id=present_id))
+
+
+@pytest.mark.parametrize(
+    ("playbook", "given", "file", "initialized", "refused"),
+    [
+        ("snapshot", {}, ".lock", True, True),
+        ("configure", {}, "app.role-id", True, True),
+        ("build", {"hosts": STOPPED}, ".lock", False, True),
+        ("build", {}, ".lock", False, False),
+        ("snapshot", {}, "snapshots/of-0.3.0.snap", True, False),
+        ("snapshot", {"holdfast_service": "vault"}, ".lock", True, False),
+        ("unseal", {}, ".lock", True, False),
+    ],
+)
+def test_an_empty_second_home_is_refused(job, tmp_path, playbook, given, file, initialized, refused):
+    (tmp_path / "snapshots").mkdir()
+    (tmp_path / file).touch()
+    with outcome(refused, "has none of the files"):
+        jobs.check_home(job(playbook, **given), servers(initialized))
+
+
+def test_a_home_is_adopted_once_and_no_token_is_sent(job, tmp_path):
+    (tmp_path / "cluster.json").write_text("[]")
+    asked = servers()
+    jobs.check_home(job("snapshot", holdfast_adopt_home=True, check_mode=True), asked)
+    with pytest.raises(RaftError, match="is damaged"):
+        jobs.check_home(job("snapshot"), asked)
+    jobs.check_home(job("snapshot", holdfast_adopt_home=True), asked)
+    jobs.check_home(job("snapshot"), asked)
+    assert [options[name] for _module, options in asked.asked for name in ("token", "token_file", "token_command")] == ["", "", []] * 2
+
+
+def test_an_interrupted_first_build_can_continue(job):
+    jobs.mark_new_home(job("build"), servers(False, ""), {"initialized": True})
+    with pytest.raises(RaftError, match="has none of the files"):
+        jobs.check_home(job("build"), servers())
+    jobs.mark_new_home(job("build"), servers(False, ""), {"initialized": False})
+    jobs.check_home(job("build"), servers())
