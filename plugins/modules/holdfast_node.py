@@ -33,11 +33,12 @@ options:
       - V(planned) changes nothing. RV(planned) lists what V(present) would do.
       - V(restarted) is like V(present), but also restarts a running node. Make sure first that the cluster keeps its quorum without the
         node.
+      - V(renewed) only replaces the certificates of an installed node, and lets a running one load them.
       - V(previous) rolls back to the previous configuration and version.
       - V(absent) stops the node and removes its configuration, data and logs. Removing the last instance on a host also removes the
         installed versions and the account.
     type: str
-    choices: [present, configured, planned, restarted, previous, absent]
+    choices: [present, configured, planned, restarted, renewed, previous, absent]
     default: present
   restart:
     description: Whether V(present) restarts a node that is running an outdated configuration or version.
@@ -518,7 +519,7 @@ JOIN = {
     **{f"{name}_file": {"type": "path", "no_log": False} for name in ("leader_ca_cert", "leader_client_cert", "leader_client_key")},
 }
 SPEC = {
-    "state": text("present", "present", "configured", "planned", "restarted", "previous", "absent"),
+    "state": text("present", "present", "configured", "planned", "restarted", "renewed", "previous", "absent"),
     "restart": SWITCH,
     "way_back": {"type": "bool", "default": True, "aliases": ["rollback"]},
     "seen": {"type": "dict"},
@@ -576,6 +577,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     node = Node(module, dry=module.check_mode or state == "planned")
     if state == "absent":
         found = node.absent()
+    elif state == "renewed":
+        found = node.renewed()
     elif state == "previous":
         found = node.previous()
     else:

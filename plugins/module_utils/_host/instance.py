@@ -19,6 +19,7 @@ import json
 import os
 import pwd
 import shutil
+import time
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -41,6 +42,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._text import shorten
 Result = t.Dict[str, t.Any]
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
 MAX_LISTED_PATHS = 5
+RELOAD_TIMEOUT_S = 30
 NOT_SWITCHED = "the server could not be switched to its new configuration or version"
 
 
@@ -169,6 +171,21 @@ class Node:
             wanted=None if elsewhere else blocks.describe(configuration),
             missing=[] if missing and self._service.altered else missing,  # A drop-in file of the unit may set the variables.
         )
+
+    def renewed(self) -> Result:
+        """Replace the certificates of an installed node, and let a running one load them. Raise RaftError if it does not."""
+        found = self.inspect()
+        if not found["certificate"]:
+            raise Refused(f"there is no {self.paths.certificate} to renew. Install the server first")
+        self._write_certificates()
+        if found["running"] and self._serves_old_certificate():
+            self.changes.do("reload", self._service.reload)
+            deadline = time.monotonic() + RELOAD_TIMEOUT_S
+            while not self.changes.dry and self._serves_old_certificate():
+                if time.monotonic() > deadline:
+                    raise RaftError(f"the server has not loaded its new certificate. See its log: {self._service.log_command}")
+                time.sleep(0.2)
+        return found
 
     def previous(self) -> Result:
         """Roll back to the previous configuration and version. Do nothing if there are none, or if rollback is disabled."""
@@ -360,9 +377,7 @@ class Node:
         plugins = config.Plugins.of(options, self.kind)
         if plugins.directory and not os.path.isdir(plugins.directory):
             changes.directory(plugins.directory, own if plugins.downloads else self._owner(0o750))
-        for path, name in ((paths.ca, "tls_ca_content"), (paths.certificate, "tls_cert_content"), (paths.key, "tls_key_content")):
-            if options[name]:
-                changes.file(path, options[name], self._owner(0o640))
+        self._write_certificates()
         if self._systemd:
             for directory in config.NEEDRESTART:
                 if not os.path.isdir(directory):
@@ -373,6 +388,12 @@ class Node:
             there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
             if not there and os.path.isdir(COMMANDS):
                 changes.do(self._command, lambda: os.symlink(self._program, self._command))
+
+    def _write_certificates(self) -> None:
+        options, paths, changes = self.options, self.paths, self.changes
+        for path, name in ((paths.ca, "tls_ca_content"), (paths.certificate, "tls_cert_content"), (paths.key, "tls_key_content")):
+            if options[name]:
+                changes.file(path, options[name], self._owner(0o640))
 
     @property
     def _is_system_service(self) -> bool:

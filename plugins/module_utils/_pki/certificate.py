@@ -36,6 +36,7 @@ MAX_COMMON_NAME_LENGTH = 64  # characters (RFC 5280, ub-common-name)
 MAX_VALID_DAYS = 36500
 CLOCK_SKEW = datetime.timedelta(minutes=5)
 EXPOSED = 0o026  # mode bits that make a key unsafe; group read access is allowed for services
+EXPIRES_SOON = "expires soon"
 KEY_MODE = "mode of the key"
 
 
@@ -124,7 +125,7 @@ def inspect(place: CertificatePaths, wanted: CertificateSpec, now: datetime.date
     if not_before(certificate) > now:
         reasons.append("not yet valid")
     if not_after(certificate) - now < datetime.timedelta(days=wanted.renew_before_days):
-        reasons.append("expires soon")
+        reasons.append(EXPIRES_SOON)
     return Finding(shown, tuple(reasons))
 
 

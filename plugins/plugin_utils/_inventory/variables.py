@@ -363,6 +363,7 @@ LOCATION_VARIABLES = tuple(
 INCLUDED = {
     "grow": ("build",),
     "migrate": ("restore",),
+    "renew_certificates": ("build",),
     "rotate_certificates": ("build",),
     "upgrade": ("build", "snapshot"),
     "decommission": ("snapshot", "clean"),

@@ -440,7 +440,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "decommission": (check_managed_servers, check_decommission_confirmation, check_snapshot_directory, check_old_keys_directory),
     "status": (check_schedule,),
     "migrate": (check_schedule,),  # Its step `read` checks the two clusters.
-    **dict.fromkeys(("snapshot", "policies", "unseal", "seal"), ()),
+    **dict.fromkeys(("snapshot", "policies", "unseal", "seal", "renew_certificates"), ()),
 }
 
 

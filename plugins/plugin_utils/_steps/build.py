@@ -27,7 +27,7 @@ PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", 
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
-    pki = _pki(plan) if plan.paths.certificates.kept else {}
+    pki = pki_options(plan) if plan.paths.certificates.kept else {}
     restart = plan.variables.flag("holdfast_restart", True)
     more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.variables.value("holdfast_audit"))}
     hosts = [{**host, "new_defaults": bool(_seen(plan, host["host"]).get("new_defaults"))} for host in _survey(plan)]
@@ -176,7 +176,7 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
 
     `keyless` is true if the run needs no unseal keys.
     """
-    pki = _pki(plan) if not plan.service and plan.paths.certificates.kept else {}
+    pki = pki_options(plan) if not plan.service and plan.paths.certificates.kept else {}
     options = {**_options(plan), "leave_sealed": keyless, "installs": not plan.service, "pki": pki or None, "ca_key": _ca_key(plan)}
     options.update(_closed_ports(plan, hosts))
     return {"pki": pki, "certificates_due": run_module("raft_preflight", **options, hosts=hosts, recovery=True)["certificates_due"]}
@@ -193,7 +193,7 @@ def _options(plan: Plan) -> Options:
         "servers": _servers(plan),
         "audit_devices": json.dumps(audit, default=str) if audit and _servers(plan) and not plan.reboots else None,
         "ca_cert": paths.certificates.ca,
-        "ca_common_name": variables.text("holdfast_pki_ca_common_name", "holdfast API CA"),
+        "ca_common_name": ca_name(plan),
         "new_ca": variables.flag("holdfast_pki_new_ca"),
         "certificate_dir": paths.certificates.directory,
         # With the collection's own CA, the better remedy is to issue new keys for all hosts.
@@ -222,12 +222,16 @@ def new_cluster(plan: Plan) -> Options:
     }
 
 
+def ca_name(plan: Plan) -> str:
+    return plan.variables.text("holdfast_pki_ca_common_name", "holdfast API CA")
+
+
 def _ca_key(plan: Plan) -> str:
     certificates = plan.paths.certificates
     return f"{certificates.directory}/ca.key" if certificates.own_ca else ""
 
 
-def _pki(plan: Plan) -> Options:
+def pki_options(plan: Plan) -> Options:
     """Return the options for the holdfast_pki module."""
     variables = plan.variables
     wanted = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}

@@ -24,14 +24,15 @@ argument_specs:
         description: V(present) installs, configures and starts the node. V(configured) is like V(present), but does not start
           a stopped node. V(planned) changes nothing. C(planned) of the result lists what V(present) would do. V(restarted)
           is like V(present), but also restarts a running node. Make sure first that the cluster keeps its quorum without
-          the node. V(previous) rolls back to the previous configuration and version. V(absent) stops the node and removes
-          its configuration, data and logs. Removing the last instance on a host also removes the installed versions and the
-          account.
+          the node. V(renewed) only replaces the certificates of an installed node, and lets a running one load them. V(previous)
+          rolls back to the previous configuration and version. V(absent) stops the node and removes its configuration, data
+          and logs. Removing the last instance on a host also removes the installed versions and the account.
         choices:
           - present
           - configured
           - planned
           - restarted
+          - renewed
           - previous
           - absent
         default: present

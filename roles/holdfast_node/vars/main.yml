@@ -5,5 +5,6 @@ _holdfast_node_work:
   planned: Inspect the server
   configured: Install and configure the server
   restarted: Restart the server
+  renewed: Load the certificate
   previous: Roll the server back
   absent: Remove the server
