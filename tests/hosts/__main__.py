@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from . import bucket, cgroups
+from . import bucket, cgroups, jobs
 from .images import Failed, NoImages, image
 from .inside import NO_MACHINES
 from .lab import OURS
@@ -82,6 +82,10 @@ def main(words: list[str]) -> int:
         bucket.program() and shutil.which("rclone")
     ):
         sys.exit("scheduled snapshots need rclone, and micromamba or conda to install an S3 server")
+    if any(step.action == "job" for scenario in scenarios for step in scenario.steps):
+        if not shutil.which("bwrap"):
+            sys.exit("jobs need bubblewrap")
+        jobs.prepare()
     with tempfile.TemporaryDirectory(prefix="holdfast-hosts-") as work:
         packages = pathlib.Path(work) / "packages"
         packages.mkdir()

@@ -15,6 +15,7 @@ import typing as t
 
 import requests
 
+from . import jobs
 from .bucket import Bucket
 from .detector import Detector
 from .lab import NETWORK, OURS, Lab
@@ -179,6 +180,7 @@ class Actions:
         kills: bool = False,
         prints: str = "",
         unused: bool = False,
+        job: jobs.Job | None = None,
     ) -> None:
         """Run one of the collection's playbooks, or a file in tests/hosts/playbooks if the name ends in `.yml`.
 
@@ -191,6 +193,7 @@ class Actions:
         - `kills`: kill the leader as soon as a server is unavailable; it need not serve afterwards
         - `prints`: a regular expression that the output must match
         - `unused`: the clients do not use the cluster afterwards, because it is sealed or only waits for a restore
+        - `job`: the launch that runs the playbook; the step `job` sets this
         """
         last = unused or (playbook in ("clean", "decommission", "seal") and not fails)  # No server is in service after these.
         if last:
@@ -202,7 +205,7 @@ class Actions:
         began, killed = time.monotonic(), list[str]()
         if kills:
             threading.Thread(target=self._kill_leader, args=(began, killed), daemon=True).start()
-        play = self._lab.play(playbook, variables, fails=bool(fails))
+        play = self._lab.job(job, variables, bool(fails)) if job else self._lab.play(playbook, variables, fails=bool(fails))
         if changed is not None and play.changed != changed:
             raise Unexpected(f"{playbook} changed {play.changed} instead of {changed}:\n{play.output}")
         if not re.search(fails or prints, " ".join(play.output.split())):
@@ -233,6 +236,23 @@ class Actions:
         output = self._lab.play(playbook, {}, check=True).output
         if not re.search(prints, " ".join(output.split())):
             raise Unexpected(f"{playbook} --check did not say {prints!r}:\n{output}")
+
+    def job(self, name: str, answers: dict[str, t.Any] | None = None, volume: str = ".holdfast", **options: t.Any) -> None:
+        """Launch an AWX job template with the survey's defaults and `answers`. The other options are those of `play`.
+
+        `volume` is the directory in the administrator's home that the job mounts, or empty for none. A job without the usual one gets the
+        token and the CA as a credential. Afterwards a server restarts, and a new job with the usual volume must unseal it.
+        """
+        lab, templates = self._lab, jobs.templates()
+        lab.variables.setdefault("holdfast_home", f"{jobs.MOUNT}/{{{{ holdfast_cluster_name }}}}")
+        usual = jobs.Job(templates["unseal"], lab.volume(".holdfast"), ("", ""))
+        job = usual._replace(template=templates[name], volume=lab.volume(volume) if volume else None)
+        if job.volume != usual.volume and lab.keys.exists():
+            job = job._replace(credential=(json.loads(lab.keys.read_text())["root_token"], lab.ca.read_text()))
+        self.play(job.playbook, answers, job=job, **options)
+        if lab.keys.exists() and not options.get("unused"):
+            lab.machines[lab.members[-1]].shell("systemctl restart $(ls /etc | grep -x -e holdfast -e openbao -e vault)")
+            self.play("unseal", changed=1, job=usual)
 
     def _kill_leader(self, began: float, killed: list[str]) -> None:
         while not (away := self._detector.ledger.away(began)):

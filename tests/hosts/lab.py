@@ -15,6 +15,7 @@ import typing as t
 
 import yaml
 
+from . import jobs
 from .images import ADMIN
 from .machine import BRIDGE, Machine, call
 from .packages import ROOT, THEIRS, THIS, Packages
@@ -128,6 +129,28 @@ class Lab:
             raise PlayFailed(f"{playbook} ended with {done.returncode}:\n{done.stdout[-12000:]}")
         changed = sum(int(count) for _host, count in RECAP.findall(done.stdout))
         return Play(began, time.monotonic(), changed, done.stdout)
+
+    def job(self, job: jobs.Job, answers: dict[str, t.Any], fails: bool = False) -> Play:
+        """Run a job template as AWX would, and wait for it. Its events must contain none of the cluster's keys."""
+        began, secrets = time.monotonic(), self._secrets()
+        status, output, events = jobs.run(job, answers, self._inventory(), self._key, self.packages)
+        if (status != 0) != fails or not events:
+            raise PlayFailed(f"{job.template['name']} ended with {status}:\n{output[-12000:]}")
+        if any(secret in events for secret in (*secrets, *self._secrets())):
+            raise PlayFailed(f"an event of {job.template['name']} contains an unseal key or the root token")
+        return Play(began, time.monotonic(), sum(int(count) for _host, count in RECAP.findall(output)), output)
+
+    def volume(self, name: str) -> pathlib.Path:
+        """Return a directory for jobs to mount, which is linked into the administrator's home. That home itself is in memory."""
+        path = self.packages.collections.with_name(f"volume-{self.place.name}-{name}")
+        if not path.exists():
+            path.mkdir()
+            (self.home / name).symlink_to(path)
+        return path
+
+    def _secrets(self) -> list[str]:
+        stored = json.loads(self.keys.read_text()) if self.keys.exists() else None
+        return [stored["root_token"], *stored["keys"], *stored["keys_base64"]] if stored else []
 
     def molecule(self, scenario: str) -> None:
         """Run one of the checkout's Molecule scenarios with the roles of the installed collection."""

@@ -23,7 +23,9 @@ from live_server import release as release_file
 from release_mirror import Mirror, Signer
 
 # The platforms that holdfast_node detects on the images, in the format of build_archive.py.
-TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in (("cp311", "glibc2.36"), ("cp313", "glibc2.41")))
+# Python 3.12 is that of the AWX jobs, which install the converter.
+PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.41"))
+TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
 THIS = "this"
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.
 THEIRS = {LIVE, OLDER, VAULT}

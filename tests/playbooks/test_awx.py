@@ -50,26 +50,12 @@ class Job(t.NamedTuple):
         return sum(self.stats["changed"].values())
 
 
-def image_programs() -> pathlib.Path:
-    """Return the bin directory of a venv with the job image's packages. If the image's Python is missing, use a compatible one."""
-    has = yaml.safe_load(IMAGE.read_text())["dependencies"]
-    core, runner = (has[name]["package_pip"] for name in ("ansible_core", "ansible_runner"))
-    own = checks.python(has["python_interpreter"]["package_system"].removeprefix("python"))
-    needs = (ROOT / "meta" / "ee-requirements.txt").read_text().split()
-    return checks.venv("awx-image", core, runner, *needs, python=own or checks.python_for(minor(core)))
-
-
-def minor(requirement: str) -> str:
-    """Return the minor version of a requirement, such as `2.18` for `ansible-core==2.18.1`."""
-    return ".".join(requirement.partition("==")[2].split(".")[:2])
-
-
 class Awx:
     """A private data directory like that of an AWX job, for the servers of `cluster`."""
 
     def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
-        self.programs = image_programs()
+        self.programs = checks.job_image()
         self.kept = cluster.state / "kept-by-the-program"
         self.keeper = cluster.state / "keeper"
         self.keeper.write_text(
@@ -138,10 +124,10 @@ class Awx:
 
 
 def answers(survey: str, **given: t.Any) -> dict[str, t.Any]:
-    """Merge the given answers with the survey's defaults. An unanswered optional question becomes an empty string."""
+    """Merge the given answers with the survey's defaults."""
     spec = json.loads((SURVEYS / f"{survey}.json").read_text())["spec"]
     assert set(given) <= {question["variable"] for question in spec}
-    return {**{question["variable"]: question["default"] for question in spec}, **given}
+    return {**{question["variable"]: question["default"] for question in spec if "default" in question}, **given}
 
 
 @pytest.fixture(scope="module")
@@ -169,6 +155,7 @@ def built(awx: Awx) -> Awx:
     return awx
 
 
+@pytest.mark.gate
 def test_the_build_job_creates_a_cluster(awx: Awx) -> None:
     assert (
         good(
@@ -239,7 +226,7 @@ def test_become_at_play_level_never_reaches_the_api_tasks(built: Awx, tmp_path: 
 def test_the_image_has_a_supported_ansible_core(tmp_path: pathlib.Path) -> None:
     """The image itself is not built, because that needs a registry."""
     has = yaml.safe_load(IMAGE.read_text())["dependencies"]
-    core = minor(has["ansible_core"]["package_pip"])
+    core = checks.minor(has["ansible_core"]["package_pip"])
     assert has["python_interpreter"]["package_system"].removeprefix("python") in checks.CORES[core]
     builder = checks.venv("builder", checks.BUILDER) / "ansible-builder"
     done = subprocess.run([builder, "create", "-f", IMAGE, "-c", tmp_path], capture_output=True, text=True, check=False)

@@ -36,7 +36,7 @@ COVERS = {
     "plays": PLAYBOOK_TESTS,
     "live": PLAYBOOK_TESTS,
     "sequences": CLUSTERS,
-    "hosts": rf"{CLUSTERS}|extensions/|tests/hosts/(?!scenarios/)",
+    "hosts": rf"{CLUSTERS}|awx/|extensions/|tests/hosts/(?!scenarios/)",
     "kubernetes": r"node/(src/holdfast|tests/unit)/discovery/",
     "sim": SERVER_TESTS,
     "mutants": SERVER_TESTS,

@@ -18,6 +18,8 @@ import tarfile
 import tempfile
 import typing as t
 
+import yaml
+
 from tools import live_server
 from tools.ci.pythons import interpreter
 from tools.generate import site_pages as site
@@ -69,6 +71,20 @@ def venv(name: str, *packages: str, python: str = sys.executable) -> pathlib.Pat
         subprocess.run([str(place / "bin" / "pip"), "install", "--quiet", "--disable-pip-version-check", *packages], check=True)
         mark.write_text(" ".join(packages))
     return place / "bin"
+
+
+def job_image() -> pathlib.Path:
+    """Return the bin directory of a venv with the job image's packages. If the image's Python is missing, use a compatible one."""
+    has = yaml.safe_load((ROOT / "awx" / "execution-environment.yml").read_text())["dependencies"]
+    core, runner = (has[name]["package_pip"] for name in ("ansible_core", "ansible_runner"))
+    own = python(has["python_interpreter"]["package_system"].removeprefix("python"))
+    needs = (ROOT / "meta" / "ee-requirements.txt").read_text().split()
+    return venv("awx-image", core, runner, *needs, python=own or python_for(minor(core)))
+
+
+def minor(requirement: str) -> str:
+    """Return the minor version of a requirement, such as `2.18` for `ansible-core==2.18.1`."""
+    return ".".join(requirement.partition("==")[2].split(".")[:2])
 
 
 def artefact() -> pathlib.Path:

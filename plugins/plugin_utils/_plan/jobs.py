@@ -126,7 +126,7 @@ def _has_data(plan: Plan) -> bool:
 def _nodes(plan: Plan, run_module: RunModule) -> list[ModuleResult]:
     """Return the state of each server. No secret is sent, and the wrong home has no CA with which to verify the certificates."""
     anonymous = {"token": "", "token_file": "", "token_command": [], "ca_cert": "", "validate_certs": False}
-    return list(run_module("raft_info", tolerate=True, url=plan.api()["url"], probe=False, timeout=5, **anonymous).get("nodes", ()))
+    return list(run_module("raft_info", url=plan.api()["url"], probe=False, timeout=5, **anonymous)["nodes"])
 
 
 def _present_mark(plan: Plan, run_module: RunModule) -> Mark:

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+about: the job templates of awx/ for routine work, and a renewal that applies no pending change
+outage: .inf
+steps:
+  - hosts: {vault1: bookworm}
+  - job: build
+    volume: ""
+    fails: inside an execution environment
+    changed: 0
+    unused: true
+  - job: plan
+    unused: true
+  - job: build
+  - job: status
+    changed: 0
+  - job: policies
+  - variables:
+      holdfast_config:
+        - {path: sys/auth/userpass, data: {type: userpass}}
+        - {path: auth/userpass/users/ada, write_only: {password: "{{ lookup('ansible.builtin.password', place ~ '/ada') }}"}}
+      place: /root/passwords
+  - job: configure
+    fails: has generated /root/passwords/ada
+    unused: true
+  - variables: {place: "{{ holdfast_home }}"}
+  - job: configure
+  - job: export config
+    answers: {holdfast_export_file: /var/lib/holdfast-controller/config.yml}
+  - shell: test -s .holdfast/production/ada && grep users/ada .holdfast/config.yml
+
+  - variables: {holdfast_node_log_format: standard, holdfast_pki_valid_days: 800, holdfast_pki_renew_before_days: 400}
+  - shell: (systemctl show -p MainPID holdfast; cat /etc/holdfast/default/*.hcl) >/root/before
+    host: vault1
+  - job: renew certificates
+    changed: 2
+    unused: true
+  - shell: |
+      set -e
+      (systemctl show -p MainPID holdfast; cat /etc/holdfast/default/*.hcl) | cmp /root/before
+      openssl s_client -connect 192.0.2.11:8200 </dev/null | openssl x509 -noout -checkend 60000000
+    host: vault1
+  - job: renew certificates
+    changed: 0
+  - job: rolling restart
+  - job: rotate certificates
+    answers: {holdfast_force: "true"}
+  - schedule: 3600
+    keep: 0
+  - job: snapshot schedule
+  - job: drill
+    prints: The drill on vault1 passed
+  - job: seal
+    unused: true
+  - job: unseal
+  - release: next
+  - job: upgrade
