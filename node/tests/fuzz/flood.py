@@ -204,9 +204,17 @@ async def main(kind: str, token: str, *servers: str) -> None:
         os._exit(0)  # skip closing thousands of connections
 
     signal.signal(signal.SIGTERM, end)  # bypass the busy event loop's signal handling
-    tasks = [asyncio.create_task(strike_on(target)) for _ in range(at_once) for target in targets]
-    while not all(target.opened for target in targets):
-        await asyncio.sleep(0.01)
+
+    async def opened(count: int) -> None:
+        while any(target.opened < count for target in targets):
+            await asyncio.sleep(0.01)
+
+    # On a busy machine, hundreds of handshakes at once can all time out, again and again. So one comes first.
+    tasks = [asyncio.create_task(strike_on(target)) for target in targets]
+    await asyncio.wait_for(opened(1), 120)
+    tasks += [asyncio.create_task(strike_on(target)) for _ in range(at_once - 1) for target in targets]
+    with contextlib.suppress(TimeoutError):
+        await asyncio.wait_for(opened(min(at_once, 2)), 30)
     print("begun", flush=True)
     os.nice(19)  # Not earlier: on a busy machine it would hardly get to open a connection.
     await asyncio.gather(*tasks)
