@@ -328,6 +328,78 @@ controller_templates:
     timeout: 600
     survey_enabled: false
     survey_spec: {}
+  - name: holdfast - rotate certificates
+    description: Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes to the servers.
+    playbook: rotate_certificates.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 1800
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rotate_certificates.json'') | from_json }}'
+  - name: holdfast - policies
+    description: Write an ACL policy for each kind of job, so that jobs need no root token.
+    playbook: policies.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 600
+    survey_enabled: false
+    survey_spec: {}
+  - name: holdfast - export config
+    description: Write the cluster's mounts, policies, roles and groups to a file, as holdfast_config.
+    playbook: export_config.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 600
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/export_config.json'') | from_json }}'
+  - name: holdfast - decommission
+    description: Save a last snapshot with its keys, and remove the cluster permanently.
+    playbook: decommission.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 1800
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/decommission.json'') | from_json }}'
   - name: holdfast - status
     description: Show the cluster.
     playbook: status.yml

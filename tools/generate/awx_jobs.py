@@ -23,20 +23,20 @@ HEAD = "# SPDX-License-Identifier: GPL-3.0-or-later\n# Written by tools/generate
 
 
 class Question(t.NamedTuple):
-    """A survey question. An integer question has `bounds`. A multiple-choice question has `choices`, and the first is its default."""
+    """A survey question. An integer question has `bounds`. A multiple-choice question has `choices`."""
 
     variable: str
     name: str
     about: str = ""
-    required: bool = True
-    bounds: tuple[int, int, int] | None = None  # minimum, maximum, default
+    required: bool = False
+    bounds: tuple[int, int] | None = None
     choices: tuple[str, ...] = ()
     secret: bool = False
 
     def spec(self) -> dict[str, t.Any]:
-        """Return the question in the format of AWX's API. An unanswered optional question reaches the playbook as an empty string."""
+        """Return the question in the format of AWX's API. It has no default, because even an empty one would override the inventory."""
         kind = "integer" if self.bounds else "multiplechoice" if self.choices else "password" if self.secret else "text"
-        least, most, default = self.bounds or (int(self.required and not self.choices), 1024, self.choices[0] if self.choices else "")
+        least, most = self.bounds or (int(self.required and not self.choices), 1024)
         return {
             "question_name": self.name,
             "question_description": self.about,
@@ -45,7 +45,6 @@ class Question(t.NamedTuple):
             "variable": self.variable,
             "min": least,
             "max": most,
-            "default": default,
             "choices": "\n".join(self.choices),
             "new_question": True,
         }
@@ -65,42 +64,44 @@ class Job(t.NamedTuple):
     file: str = ""
 
 
-WAIT = Question("holdfast_wait_timeout", "Wait timeout", "Seconds.", bounds=(10, 1200, 120))
+WAIT = Question("holdfast_wait_timeout", "Wait timeout", "Seconds; empty: as in the inventory, or 120.", bounds=(10, 1200))
 FILE = "On a path that is mounted into the execution environment"
 NEW = (
-    Question("holdfast_secret_shares", "Unseal keys", "Number to generate for a new cluster.", bounds=(1, 255, 5)),
-    Question("holdfast_secret_threshold", "Threshold", "Number of shares required to unseal.", bounds=(1, 255, 3)),
+    Question(
+        "holdfast_secret_shares", "Unseal keys", "Number to generate for a new cluster; empty: as in the inventory, or 5.", bounds=(1, 255)
+    ),
+    Question(
+        "holdfast_secret_threshold", "Threshold", "Number of keys required to unseal; empty: as in the inventory, or 3.", bounds=(1, 255)
+    ),
     WAIT,
 )
-SAVED = Question("holdfast_snapshot_file", "File", f"{FILE}; empty: a new file in holdfast_snapshot_dir.", required=False)
+SAVED = Question("holdfast_snapshot_file", "File", f"{FILE}; empty: a new file in holdfast_snapshot_dir.")
 KEPT = Question(
-    "holdfast_snapshot_keep", "Snapshots to keep", "The newest ones in holdfast_snapshot_dir; 0: all of them.", bounds=(0, 10000, 0)
+    "holdfast_snapshot_keep", "Snapshots to keep", "The newest ones in holdfast_snapshot_dir; 0: all of them.", bounds=(0, 10000)
 )
 RECOVERY = (
-    Question("holdfast_remove", "Lost hosts", "The hosts that cannot be reached, separated by commas.", required=False),
+    Question("holdfast_remove", "Lost hosts", "The hosts that cannot be reached, separated by commas."),
     Question(
         "holdfast_recover_despite_quorum",
         "Recover although a quorum has data",
         "Use this only if the servers elect no leader because all their addresses have changed.",
         choices=("false", "true"),
     ),
-    Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the recovery. The plan does not need it.", required=False),
+    Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the recovery. The plan does not need it."),
     WAIT,
 )
-LEFT_BEHIND = Question(
-    "holdfast_leave_behind", "What may be left behind", "The names from the report, separated by commas.", required=False
-)
+LEFT_BEHIND = Question("holdfast_leave_behind", "What may be left behind", "The names from the report, separated by commas.")
 MIGRATION = (
-    Question("holdfast_migrate_from", "Old cluster", "Its inventory group."),
+    Question("holdfast_migrate_from", "Old cluster", "Its inventory group.", required=True),
     LEFT_BEHIND,
     Question("holdfast_back", "Go back to the old cluster", "The writes since the move are lost.", choices=("false", "true")),
-    Question("holdfast_confirm", "Name of the old cluster", "Enter it to confirm the move. The plan does not need it.", required=False),
+    Question("holdfast_confirm", "Name of the old cluster", "Enter it to confirm the move. The plan does not need it."),
     WAIT,
 )
 CONFIGURATION = (
     Question("holdfast_config_resend", "Send write-only values again", "For example, changed passwords.", choices=("false", "true")),
-    Question("holdfast_config_resend_only", "Entries to send again", "Their paths, with commas.", required=False),
-    Question("holdfast_confirm", "Name of the cluster", "Only needed to remove a mount and its data.", required=False),
+    Question("holdfast_config_resend_only", "Entries to send again", "Their paths, with commas."),
+    Question("holdfast_confirm", "Name of the cluster", "Only needed to remove a mount and its data."),
 )
 JOBS = {
     "build": Job("Build the cluster of the inventory, or bring it to the state that the inventory describes.", NEW),
@@ -114,10 +115,9 @@ JOBS = {
             Question(
                 "holdfast_remove",
                 "Servers to remove",
-                "Host names, separated by commas; empty: only those that the inventory no longer names.",
-                required=False,
+                "Host names, separated by commas; empty: holdfast_remove in the inventory, or the members that it no longer names.",
             ),
-            Question("holdfast_wipe", "Stop and wipe them", choices=("true", "false")),
+            Question("holdfast_wipe", "Stop and wipe them", "Empty: as in the inventory, or true.", choices=("true", "false")),
             Question(
                 "holdfast_force",
                 "Allow steps that leave no quorum of healthy voters",
@@ -129,7 +129,6 @@ JOBS = {
                 "holdfast_confirm",
                 "Name of the cluster, to leave a single server",
                 "Only needed when one of three or more members would be left.",
-                required=False,
             ),
         ),
     ),
@@ -148,7 +147,7 @@ JOBS = {
                 "A rollback is impossible afterwards.",
                 choices=("false", "true"),
             ),
-            Question("holdfast_accept_policies", "Policies to accept", "Those that an earlier run has named, with commas.", required=False),
+            Question("holdfast_accept_policies", "Policies to accept", "Those that an earlier run has named, with commas."),
             WAIT,
         ),
         timeout=3600,
@@ -159,20 +158,16 @@ JOBS = {
     "restore": Job(
         "Replace the cluster's data with that of a snapshot.",
         (
-            Question(
-                "holdfast_snapshot_file", "File", f"{FILE}; empty in a workflow: the snapshot that an earlier job saved.", required=False
-            ),
+            Question("holdfast_snapshot_file", "File", f"{FILE}; empty in a workflow: the snapshot that an earlier job saved."),
             Question(
                 "holdfast_restore_from",
                 "Stored snapshot",
                 "Instead of a file: the name of a scheduled snapshot, a cluster ID for that cluster's newest one, or latest.",
-                required=False,
             ),
             Question(
                 "holdfast_restore_shares_file",
                 "Keys of the snapshot's cluster",
                 "The key file that was valid for the snapshot, if it differs from this cluster's.",
-                required=False,
             ),
             Question(
                 "holdfast_take_over",
@@ -182,7 +177,7 @@ JOBS = {
             ),
             Question("holdfast_convert", "Convert another product's snapshot", choices=("false", "true")),
             LEFT_BEHIND,
-            Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm that its data will be replaced."),
+            Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm that its data will be replaced.", required=True),
         ),
         timeout=3600,
     ),
@@ -194,7 +189,38 @@ JOBS = {
     "migration plan": Job("Show what a migration would move, without changing anything.", MIGRATION, playbook="migrate", check=True),
     "seal": Job("Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600),
     "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", timeout=600),
+    "rotate certificates": Job(
+        "Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes to the servers.",
+        (
+            Question(
+                "holdfast_rotate",
+                "What to rotate",
+                "Replacing the CA takes three runs. Give ca.pem to all clients after ca_begin.",
+                choices=("certificates", "ca_begin", "ca_switch", "ca_finish"),
+            ),
+            Question("holdfast_force", "Replace certificates younger than a day", "Use this after a leak.", choices=("false", "true")),
+            WAIT,
+        ),
+    ),
+    "policies": Job("Write an ACL policy for each kind of job, so that jobs need no root token.", timeout=600),
+    "export config": Job(
+        "Write the cluster's mounts, policies, roles and groups to a file, as holdfast_config.",
+        (Question("holdfast_export_file", "File", f"{FILE}; empty: as in the inventory."),),
+        timeout=600,
+    ),
+    "decommission": Job(
+        "Save a last snapshot with its keys, and remove the cluster permanently.",
+        (SAVED, Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm its removal.", required=True)),
+    ),
     "status": Job("Show the cluster.", timeout=600),
+}
+# The start of a playbook's title, if its name is not a verb.
+VERBS = {
+    "status": "show",
+    "recover_quorum": "recover",
+    "rotate_certificates": "rotate the certificates of",
+    "policies": "write the policies of",
+    "export_config": "export the configuration of",
 }
 
 
@@ -262,6 +288,11 @@ SCHEDULES = [
         "rrule": "DTSTART;TZID=UTC:20260101T030000 RRULE:FREQ=DAILY;INTERVAL=1",
     },
     {
+        "name": "holdfast - status every hour",
+        "unified_job_template": "holdfast - status",
+        "rrule": "DTSTART;TZID=UTC:20260101T003000 RRULE:FREQ=HOURLY;INTERVAL=1",
+    },
+    {
         "name": "holdfast - status every week",
         "unified_job_template": "holdfast - status",
         "rrule": "DTSTART;TZID=UTC:20260105T060000 RRULE:FREQ=WEEKLY;INTERVAL=1;BYDAY=MO",
@@ -274,7 +305,7 @@ def files() -> dict[str, str]:
     made, templates = {}, []
     for name, job in JOBS.items():
         playbook = (job.playbook or name).replace(" ", "_")
-        verb = {"status": "show", "recover_quorum": "recover"}.get(playbook, playbook)
+        verb = VERBS.get(playbook, playbook)
         title = f"{verb.replace('_', ' ').capitalize()} the cluster"
         made[f"{job.file or playbook}.yml"] = f"{HEAD}- name: {title}\n  ansible.builtin.import_playbook: holdfast.raft.{playbook}\n"
         if job.questions:
