@@ -242,12 +242,9 @@ def test_surveys_are_valid(path: pathlib.Path) -> None:
     for question in survey["spec"]:
         assert question["type"] in TYPES
         assert question["variable"] in known
-        if question["type"] == "multiplechoice":
-            assert question["default"] in question["choices"].split("\n")
-        if question["type"] == "integer":
-            assert question["min"] <= question["default"] <= question["max"]
-        if question["type"] == "text" and question["default"] == "" and not question["required"]:
-            assert question["min"] == 0, "unanswered arrives as an empty string"
+        assert "default" not in question, "AWX would send it as an extra variable, which overrides the inventory"
+        if question["type"] == "text" and not question["required"]:
+            assert question["min"] == 0, "an empty answer must be possible"
     assert len({question["variable"] for question in survey["spec"]}) == len(survey["spec"])
 
 
@@ -268,3 +265,9 @@ def test_every_awx_playbook_has_a_job_template() -> None:
         if template["survey_enabled"]:
             name = template["survey_spec"].split("'surveys/")[1].split("'")[0]
             assert (SURVEYS / name).exists()
+
+
+def test_every_template_runs_as_a_job_on_real_hosts() -> None:
+    templates = yaml.safe_load((ROOT / "awx" / "job_templates.yml").read_text())["controller_templates"]
+    steps = [step for path in (ROOT / "tests/hosts/scenarios").glob("*.yml") for step in yaml.safe_load(path.read_text())["steps"]]
+    assert {f"holdfast - {step['job']}" for step in steps if "job" in step and "fails" not in step} == {one["name"] for one in templates}

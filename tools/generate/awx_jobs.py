@@ -202,6 +202,7 @@ JOBS = {
             WAIT,
         ),
     ),
+    "renew certificates": Job("Renew the certificates that expire soon, and change nothing else."),
     "policies": Job("Write an ACL policy for each kind of job, so that jobs need no root token.", timeout=600),
     "export config": Job(
         "Write the cluster's mounts, policies, roles and groups to a file, as holdfast_config.",
@@ -219,6 +220,7 @@ VERBS = {
     "status": "show",
     "recover_quorum": "recover",
     "rotate_certificates": "rotate the certificates of",
+    "renew_certificates": "renew the certificates of",
     "policies": "write the policies of",
     "export_config": "export the configuration of",
 }

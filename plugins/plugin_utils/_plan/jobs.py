@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The checks that keep an AWX job from losing a key, and from using the wrong home. See decision 46."""
+"""The checks that keep an AWX job from losing a key, and from using the wrong home. See decision 45."""
 
 from __future__ import annotations
 
