@@ -427,6 +427,9 @@ class HoldfastCore(ServingState):
         async with self._one_at_a_time:
             if self._unsealed_state is None:
                 return
+            if self._unsealing is not None:  # It may be waiting to retry, and would unseal the server again.
+                self._unsealing.cancel()
+                self._unsealing, self.unsealer.trouble = None, ""
             active = self.is_active()
             alone = self.cluster is not None and len(self.cluster.servers()) == 1
             if active and self.ha is not None and not alone:

@@ -130,6 +130,19 @@ async def test_recovery_keys_generate_a_root_token(pocket: Any) -> None:
     await node.core.shutdown()
 
 
+async def test_a_pending_retry_does_not_undo_a_manual_seal(pocket: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The task that waited for the initialisation is still asleep when the operator seals the server."""
+    monkeypatch.setattr("holdfast.core.seal.unseal._RETRY_DELAY_S", 1)
+    node = await pocket("raft1")
+    retries = node.core._unsealing
+    await asyncio.sleep(0.01)
+    await initialised(node)
+    assert (await node.call("PUT", "sys/seal"))[0] == 204
+    await asyncio.wait([retries])
+    assert node.core.sealed()
+    await node.core.shutdown()
+
+
 async def test_a_manually_sealed_server_waits_for_recovery_keys(pocket: Any) -> None:
     """The recovery keys only authorise the unseal. The seal does the decryption."""
     node = await pocket("raft1")
