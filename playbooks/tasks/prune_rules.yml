@@ -5,6 +5,7 @@
   holdfast.raft.firewall_rules:
     cluster_name: "{{ holdfast_plan.name }}"
     node_id: "{{ holdfast_plan.firewall.node_ids[inventory_hostname] }}"
+    ports: "{{ holdfast_plan.firewall.ports[inventory_hostname] | default(omit) }}"
     members: "{{ holdfast_plan.firewall.members }}"
     keep: "{{ holdfast_plan.firewall.keep }}"
     state: pruned

@@ -13,6 +13,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import fcntl
+import glob
 import json
 import os
 import typing as t
@@ -35,9 +36,9 @@ FIREWALLS: dict[str, type[Firewall]] = {Firewalld.name: Firewalld, Ufw.name: Ufw
 
 @dataclasses.dataclass
 class Record:
-    """The server's API and cluster port, the members' IP addresses by node ID, and the added rules by firewall."""
+    """The server's pairs of API and cluster port, the members' IP addresses by node ID, and the added rules by firewall."""
 
-    ports: list[int]
+    ports: list[list[int]]
     members: dict[str, list[str]]
     rules: dict[str, list[Rule]]
 
@@ -73,7 +74,7 @@ def inspect(module: AnsibleModule) -> dict[str, t.Any]:
         "managed": os.path.exists(record_path(module.params)),
         "root": os.geteuid() == 0,
         "listen": [addresses.listen, addresses.cluster_listen],
-        "source": routes.source_for(endpoint(addresses.cluster)[0]) if active else "",
+        "source": routes.source_for(endpoint(addresses.cluster)[0]),  # The firewalls of the other hosts need this.
     }
 
 
@@ -86,7 +87,10 @@ def reconcile(module: AnsibleModule) -> dict[str, t.Any]:
         return result
     with _lock():
         record = Record.read(path)
-        record.ports = options["ports"] or record.ports
+        others = [Record.read(other) for other in glob.glob(f"{glob.escape(RECORDS)}/*.json") if other != path]
+        # The server may use its old ports until the rules are pruned with the new ones.
+        own_ports = [options["ports"]] if options["ports"] else record.ports
+        record.ports = own_ports + [pair for pair in record.ports if state == "present" and pair not in own_ports]
         current = _members(module, record.members)
         # Until the rules are pruned, a member may still use its old address.
         old = record.members if state == "present" else {}
@@ -95,9 +99,11 @@ def reconcile(module: AnsibleModule) -> dict[str, t.Any]:
             firewall, ours = kind(module), set(record.rules.get(name, ()))
             if not (firewall.installed if state == "absent" else firewall.active):
                 continue
-            wanted = set() if state == "absent" else _wanted(firewall, record.ports, current, options["node_id"])
+            wanted = {rule for pair in own_ports if state != "absent" for rule in _wanted(firewall, pair, current, options["node_id"])}
+            shared = {rule for other in others for rule in other.rules.get(name, ())}  # Such a rule goes with its last server.
+            ours |= wanted & shared
             stale = set() if state == "present" else ours - wanted
-            adding, removing = wanted - firewall.existing(wanted), firewall.existing(stale)
+            adding, removing = wanted - firewall.existing(wanted), firewall.existing(stale - shared)
             result["stale"] |= bool(ours - wanted - stale)
             result["added"] += [f"{name}: {rule}" for rule in sorted(adding)]
             result["removed"] += [f"{name}: {rule}" for rule in sorted(removing)]

@@ -91,4 +91,4 @@ def _filtering(plan: Plan, hosts: t.Sequence[str]) -> list[str]:
 def _setting(plan: Plan, host: str, default: bool) -> bool:
     """Return holdfast_firewall for a host. The run's variables include those of its first host, which must not apply to the others."""
     of_play = plan.hostvars[plan.play_hosts[0]].get(SETTING) is None
-    return flag(plan.hostvars[host].get(SETTING), plan.variables.flag(SETTING, default) if of_play else default)
+    return flag(plan.hostvars[host].get(SETTING), plan.variables.flag("holdfast_firewall", default) if of_play else default)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 from __future__ import annotations
 
+import collections
 import pathlib
 import typing as t
 
@@ -61,6 +62,33 @@ def test_an_old_address_stays_until_it_is_pruned(host: FakeHost) -> None:
     assert admitted(host) == [".12", ".13", "::3", ".22"]
     run("pruned", members=moved)
     assert admitted(host) == [".13", "::3", ".22"]
+
+
+def test_an_old_port_stays_open_until_the_server_has_left_it(host: FakeHost) -> None:
+    run()
+    run(ports=[8300, 8301])
+    run("pruned", keep=["n1", "n2"])
+    assert admitted(host) == [".12"]
+    assert [port for port in ("8200", "8201", "8300", "8301") if port not in "".join(host.rules())] == []
+    run("pruned", ports=[8300, 8301])
+    assert "820" not in "".join(host.rules())
+
+
+def test_a_shared_rule_goes_with_its_last_server(host: FakeHost) -> None:
+    run()
+    run(cluster_name="other")
+    before = host.rules()
+    run("absent")
+    assert host.rules() == before
+    run("absent", cluster_name="other")
+    assert host.rules() == []
+
+
+def test_a_host_without_a_firewall_tells_the_others_its_source_address(host: FakeHost, monkeypatch: pytest.MonkeyPatch) -> None:
+    host.active = False
+    monkeypatch.setattr(routes, "source_for", {"192.0.2.11": "192.0.2.1"}.get)
+    host.params = collections.defaultdict(str, node_id="n1", api_addr="https://192.0.2.11:8200")
+    assert rules.inspect(host)["source"] == "192.0.2.1"
 
 
 def test_equal_rules_of_others_stay(host: FakeHost) -> None:
