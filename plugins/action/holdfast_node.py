@@ -137,6 +137,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         done = explain_old_python(self._execute_module(MODULE, arguments, task_vars=task_vars))
         if not (done.get("lacks_python") and package_offered(self, PYTHON_PACKAGE)):
             return done
+        self._display.warning(
+            f"{task_vars['inventory_hostname']} has no Python for the holdfast server, so it gets {PYTHON_PACKAGE} from dnf"
+        )
         if self._task.check_mode or arguments.get("state") == "planned":
             arguments = {**arguments, "_given": {**arguments["_given"], "gets_python": True}}
         else:

@@ -36,8 +36,13 @@ def test_one_build_lets_the_application_read_its_secret(
 ) -> None:
     """The page's configuration is applied to local servers, with loopback as the application's network."""
     monkeypatch.setenv("HOME", str(tmp_path))
-    config = yaml.safe_load(blocks("yaml")[0])["holdfast"]["vars"]["holdfast_config"]
+    page = yaml.safe_load(blocks("yaml")[0])["holdfast"]["vars"]
+    config = page["holdfast_config"]
     cluster.variables = {"holdfast_config": json.loads(json.dumps(config).replace("192.0.2.0/24", "127.0.0.0/8"))}
+    cluster.variables["holdfast_home"] = str(cluster.state / "cluster")
+    home = pathlib.Path(page["holdfast_home"]).expanduser()
+    home.parent.mkdir()
+    home.symlink_to(cluster.variables["holdfast_home"])
     build, change = (line for block in blocks("console") for line in block.splitlines())
     assert build.endswith(" holdfast.raft.build")
     output = cluster.play("build", "--diff").output

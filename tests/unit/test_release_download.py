@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import os
 import pathlib
 import shutil
 import sys
@@ -81,7 +82,8 @@ def test_all_hosts_share_one_download_until_the_cached_file_changes(site, monkey
     monkeypatch.setattr(download, "PROGRESS_INTERVAL_S", -1)
     with ThreadPoolExecutor() as pool:
         (path,) = set(pool.map(site.fetch, ["openbao 2.6.2"] * 3))
-    assert len(site.mirror.requests) == 4
+    os.utime(path, (1, 1))  # As in a copy of the cache.
+    assert (site.fetch(), len(site.mirror.requests)) == (path, 4)
     assert f"{path.name}: 0 of 0 MiB" in site.said
     path.write_bytes(b"damaged")
     assert site.fetch().read_bytes() == CONTENT
@@ -150,7 +152,9 @@ def test_the_password_of_a_mirror_is_sent_only_there_and_never_shown(site):
     assert "s3cret" not in f"{failure.value} {site.said}"
 
 
-@pytest.mark.parametrize("release", ["openbao", "2.6.2", "openbao 2.6", "vault latest", "openbao-2.6.2", "consul 1.2.3"])
+@pytest.mark.parametrize(
+    "release", ["openbao", "2.6.2", "openbao 2.6", "vault latest", "openbao-2.6.2", "openbao2.6.2", "vault 2.0.1+ent", "consul 1.2.3"]
+)
 def test_an_incomplete_version_is_refused(release):
     with pytest.raises(Refused, match="the product and its whole version"):
         download.is_download(release)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -63,4 +64,12 @@ def places(module: AnsibleModule, program: str, *pythons: str) -> list[str]:
     for python in dict.fromkeys([*pythons, *([os.fsdecode(script[1])] if script else [])]):
         status, output, _error = module.run_command([python, "-I", "-c", PLACES_SCRIPT])
         found += [] if status else json.loads(output.splitlines()[-1])
-    return sorted({path for place in found if os.path.exists(place) for path in (place, os.path.realpath(place))})
+    return sorted({path for place in found if os.path.exists(place) for path in _links(place)})
+
+
+def _links(path: str) -> t.Iterator[str]:
+    """Yield an existing path, and each one that its symbolic links lead through."""
+    yield from (path, os.path.realpath(path))
+    while os.path.islink(path):
+        path = os.path.normpath(os.path.join(os.path.realpath(os.path.dirname(path)), os.readlink(path)))
+        yield path

@@ -71,11 +71,11 @@ def fetch(source: Source, processor: str, cache: str) -> str:
         with open(place / "verified", "a+", encoding="utf-8") as record:
             fcntl.flock(record, fcntl.LOCK_EX)  # The workers of all hosts come here at once.
             record.seek(0)
-            if not (place / name).is_file() or record.read() != _stamp(place / name):
+            if not (place / name).is_file() or record.read() != _digest(place / name):
                 expected = _signed_checksum(url, name, signed, source.key, own_key) if signed else ""
                 _download(url, place / name, expected, source.checksum)
                 record.truncate(0)
-                record.write(_stamp(place / name))
+                record.write(_digest(place / name))
         return str(place / name)
 
 
@@ -102,10 +102,12 @@ def _url(source: Source, version: Version | None, processor: str) -> str:
     return f"{base.rstrip('/')}/{version.directory}/{version.archive(processor)}"
 
 
-def _stamp(path: pathlib.Path) -> str:
-    """Return a text that changes whenever the file is written."""
-    status = path.stat()
-    return f"{status.st_size} {status.st_mtime_ns}"
+def _digest(path: pathlib.Path) -> str:
+    digest = hashlib.sha256()
+    with path.open("rb") as stream:
+        while piece := stream.read(MIB):
+            digest.update(piece)
+    return digest.hexdigest()
 
 
 def _signed_checksum(url: str, name: str, version: Version, key_url: str, own_key: bytes | None) -> str:
@@ -167,6 +169,8 @@ def _transfer(url: str, stream: t.BinaryIO, limit: int, advice: str) -> str:
                 if time.monotonic() > reported + PROGRESS_INTERVAL_S:
                     _say(f"{os.path.basename(parts.path)}: {stream.tell() // MIB}{f' of {size // MIB}' if size else ''} MiB")
                     reported = time.monotonic()
+    except http.client.InvalidURL:
+        raise ValueError from None  # Its message may quote a part of the password.
     except (OSError, http.client.HTTPException, urls.ConnectionError) as exc:
         reason = getattr(exc, "reason", None) or getattr(exc, "strerror", None) or type(exc).__name__
         raise RaftError(f"{_shown(url)} cannot be downloaded ({reason}). {advice}") from None

@@ -50,7 +50,7 @@ class Version(t.NamedTuple):
         """Return the version in a text such as `openbao 2.6.2`, or None for a path or URL. Raise RaftError for an incomplete one."""
         if found := re.fullmatch(rf"(openbao|bao|vault)\s+v?({NUMBER})", text.strip().lower()):
             return cls(VAULT if found[1] == "vault" else OPENBAO, found[2])
-        if re.fullmatch(r"(\w+[\s=@:-]+)?(v?[\d.]+|latest)|openbao|vault", text.strip().lower()):
+        if re.fullmatch(r"[a-z]*[\s=@:-]*(v?\d[\d.]*(\+\w+)?|latest)|openbao|vault", text.strip().lower()):
             raise RaftError(f"write the product and its whole version, such as `openbao 2.6.2` or `vault 2.0.1`, and not `{text}`")
         return None
 

@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import host, inside, memory, program, sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.program import places
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import Report
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Refused, Sealed
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
@@ -131,6 +132,13 @@ def test_a_seal_key_is_read_from_its_file_on_the_host(drill, tmp_path, content):
     (tmp_path / "key").write_bytes(content)
     drill(snapshot("static"), seal_keys={"one": f"file://{tmp_path}/key"})
     assert list(drill.sent[0].seal_keys.values()) == [bytes(range(32)).hex()]
+
+
+def test_the_sandbox_gets_every_link_that_leads_to_the_interpreter(tmp_path):
+    (tmp_path / "real").touch()
+    (tmp_path / "local").symlink_to("real")
+    (tmp_path / "venv").symlink_to(tmp_path / "local")
+    assert places(None, str(tmp_path / "venv")) == [str(tmp_path / name) for name in ("local", "real", "venv")]
 
 
 def test_the_sandbox_shares_nothing_and_can_write_to_nothing():
