@@ -16,7 +16,11 @@ dependencies:
     package_pip: ansible-core==2.18.19
   ansible_runner:
     package_pip: ansible-runner==2.4.3
-  galaxy: collections/requirements.yml
+  # Jobs get the collection only from this image. To install it from git, use name: git+URL, type: git, and a tag or commit as the version.
+  galaxy:
+    collections:
+      - name: holdfast.raft
+        version: "==0.3.0"
   system:
     - openssh-clients [platform:rpm]
     - sshpass [platform:rpm]

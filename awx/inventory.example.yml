@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Source this from the AWX project. Jobs run in containers that are thrown away, so holdfast_home is a path that is mounted into the
-# execution environment. The unseal keys may be there too, or behind a program.
+# Copy this to inventory.yml. holdfast_home is on the volume that is mounted into the jobs' containers.
+# Keep all variables in the cluster's group: AWX keeps those of the group `all` after you delete them here.
 ---
 all:
   children:
@@ -8,7 +8,6 @@ all:
       vars:
         holdfast_cluster_name: production
         holdfast_home: /var/lib/holdfast-controller/production
-        holdfast_shares_command: [/usr/local/bin/holdfast-custody, production]
         holdfast_node_api_addr: "https://{{ ansible_host }}:8200"
         ansible_become: true
       hosts:

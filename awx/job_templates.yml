@@ -328,6 +328,24 @@ controller_templates:
     timeout: 600
     survey_enabled: false
     survey_spec: {}
+  - name: holdfast - renew certificates
+    description: Renew the certificates that expire soon, and change nothing else.
+    playbook: renew_certificates.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 1800
+    survey_enabled: false
+    survey_spec: {}
   - name: holdfast - rotate certificates
     description: Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes to the servers.
     playbook: rotate_certificates.yml

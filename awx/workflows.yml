@@ -95,6 +95,9 @@ controller_schedules:
   - name: holdfast - a drill every night
     unified_job_template: holdfast - drill
     rrule: DTSTART;TZID=UTC:20260101T030000 RRULE:FREQ=DAILY;INTERVAL=1
+  - name: holdfast - renew certificates every week
+    unified_job_template: holdfast - renew certificates
+    rrule: DTSTART;TZID=UTC:20260105T050000 RRULE:FREQ=WEEKLY;INTERVAL=1;BYDAY=MO
   - name: holdfast - status every hour
     unified_job_template: holdfast - status
     rrule: DTSTART;TZID=UTC:20260101T003000 RRULE:FREQ=HOURLY;INTERVAL=1

@@ -13,9 +13,17 @@ from urllib.parse import parse_qsl, urlsplit
 PREFIX = "/api/v2/"
 LAUNCHED = {"job_templates": "job_template", "workflow_job_templates": "workflow_job_template", "projects": "project"}
 LISTS = {  # The collections that can be associated with an object.
-    "job_templates": ("credentials", "notification_templates_error"),
+    "projects": ("notification_templates_error",),
+    "inventory_sources": ("notification_templates_error",),
+    "job_templates": ("credentials", "instance_groups", "notification_templates_error"),
     "workflow_job_templates": ("notification_templates_error", "notification_templates_approvals"),
     "workflow_job_template_nodes": ("success_nodes", "failure_nodes", "always_nodes"),
+}
+DEFAULTS: dict[str, dict[str, t.Any]] = {  # The fields that an object has even if its creator did not send them.
+    "inventories": {"variables": ""},
+    "inventory_sources": {"execution_environment": None, "overwrite_vars": False},
+    "job_templates": {"execution_environment": None, "prevent_instance_group_fallback": False},
+    "credentials": {"inputs": {}},
 }
 Item = t.Dict[str, t.Any]
 
@@ -23,10 +31,14 @@ Item = t.Dict[str, t.Any]
 class StandIn:
     """A fake AWX server that stores objects by type and ID, and their associations."""
 
-    def __init__(self) -> None:
+    def __init__(self, playbooks: list[str]) -> None:
+        self.playbooks = playbooks  # The repository's playbooks. A project sees them at its next update.
         self.items: dict[str, dict[int, Item]] = {}
         self.related: dict[str, t.Any] = {}  # Maps a path to a survey or to the IDs of associated objects.
         self._numbers = itertools.count(1)
+        self.add("organizations", name="Default")
+        self.add("credential_types", name="Machine", namespace="ssh")
+        self.add("credential_types", name="Vault", namespace="vault")
         stand_in = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -55,49 +67,89 @@ class StandIn:
         number = next(self._numbers)
         place = f"{PREFIX}{kind}/{number}/"
         item = {"id": number, "url": place, "type": LAUNCHED.get(kind, kind), "summary_fields": {}, "scm_revision": "", **fields}
-        item["related"] = {"survey_spec": f"{place}survey_spec/"}
+        item = {**DEFAULTS.get(kind, {}), **item, "related": {name: f"{place}{name}/" for name in ("survey_spec", "update")}}
+        if kind == "credentials":
+            item["kind"] = self.items["credential_types"][item["credential_type"]].get("namespace")
+        if kind == "job_templates":
+            item["summary_fields"]["credentials"] = []
+        if kind == "projects":
+            self.related[f"{place}playbooks/"] = list(self.playbooks)
+        if kind == "tokens":
+            item["token"] = f"planted-{number}"
         return self.items.setdefault(kind, {}).setdefault(number, item)
-
-    def named(self, kind: str) -> dict[str, Item]:
-        """Return the objects of one type, keyed by name."""
-        return {str(item.get("name") or item.get("identifier")): item for item in self.items.get(kind, {}).values()}
-
-    def associated(self, item: Item, kind: str) -> list[int]:
-        return list(self.related.get(f"{item['url']}{kind}/", []))
 
     def answer(self, method: str, path: str, query: dict[str, str], body: Item) -> tuple[int, t.Any]:
         kind, *rest = path.removeprefix(PREFIX).strip("/").split("/")
         if not rest:
-            if method == "POST":
-                return 201, self.add(kind, **body)
-            return 200, self._found(kind, query)
+            return self._create(kind, body) if method == "POST" else (200, self._found(kind, query))
         item = self.items[kind][int(rest[0])]
         if len(rest) == 1:
+            if method == "DELETE":
+                del self.items[kind][item["id"]]
+                return 204, None
             if method == "PATCH":
                 item.update({name: value for name, value in body.items() if name in item})  # AWX also ignores unknown fields.
             return 200, shown(item)
-        if rest[1] == "survey_spec":
+        if rest[1] in LISTS.get(kind, ()):
+            return self._associate(method, item, rest[1], body)
+        return self._act(method, item, rest[1], body)
+
+    def _create(self, kind: str, body: Item) -> tuple[int, t.Any]:
+        if kind == "job_templates" and body["playbook"] not in self.related[f"{PREFIX}projects/{body['project']}/playbooks/"]:
+            return 400, {"playbook": ["Playbook not found for project."]}
+        return 201, self.add(kind, **body)
+
+    def _act(self, method: str, item: Item, action: str, body: Item) -> tuple[int, t.Any]:
+        path = f"{item['url']}{action}/"
+        if action in ("survey_spec", "playbooks"):
             if method == "GET":
                 return 200, self.related.get(path, {})
             self.related[path] = body
             return 200, {}
-        if rest[1] == "create_approval_template":
+        if action == "update":
+            self.related[f"{item['url']}playbooks/"] = list(self.playbooks)
+            times = {"started": "now", "finished": "now", "elapsed": 0}
+            return 202, self.add("project_updates", status="successful", failed=False, event_processing_finished=True, **times)
+        if action == "create_approval_template":
             made = self.add("workflow_approval_templates", **{"name": body["name"], "timeout": body.get("timeout", 0)})
             item["unified_job_template"], item["related"]["unified_job_template"] = made["id"], made["url"]
             return 201, made
-        if rest[1] not in LISTS.get(kind, ()):
-            return 404, {"detail": "Not found."}
-        members = self.related.setdefault(path, [])
+        return 404, {"detail": "Not found."}
+
+    def _associate(self, method: str, item: Item, relation: str, body: Item) -> tuple[int, t.Any]:
+        members = self.related.setdefault(f"{item['url']}{relation}/", [])
         if method == "GET":
-            return 200, {"count": len(members), "results": [{"id": number} for number in members], "next": None}
-        (members.remove if body.get("disassociate") else members.append)(body["id"])
+            return 200, {"count": len(members), "results": [shown(member) for member in members], "next": None}
+        other = next(items[body["id"]] for items in self.items.values() if body["id"] in items)
+        if body.get("disassociate"):
+            members.remove(other)
+        elif relation == "credentials" and slot(other) in map(slot, members):
+            return 400, {"error": "Cannot assign multiple credentials of one type."}
+        else:
+            members.append(other)
+        item["summary_fields"][relation] = [{"id": member["id"]} for member in members]
         return 204, None
 
     def _found(self, kind: str, query: dict[str, str]) -> Item:
         kinds = LAUNCHED if kind == "unified_job_templates" else {kind: ""}
         candidates = [item for one in kinds for item in self.items.get(one, {}).values()]
-        found = [item for item in candidates if all(str(item.get(name)) == value for name, value in query.items())]
+        found = [item for item in candidates if matches(item, query)]
         return {"count": len(found), "results": [shown(item) for item in found], "next": None}
+
+
+def matches(item: Item, query: dict[str, str]) -> bool:
+    """Return whether the object passes all plain filters of the query, and one of those that start with `or__`."""
+    alternatives = [matches(item, {name.removeprefix("or__"): value}) for name, value in query.items() if name.startswith("or__")]
+    return any(alternatives or [True]) and all(
+        item["name"].startswith(value) if name == "name__startswith" else str(item.get(name)) == value
+        for name, value in query.items()
+        if name != "page_size" and not name.startswith("or__")
+    )
+
+
+def slot(credential: Item) -> tuple[int, str]:
+    """Return the type and the Ansible Vault ID, which no two credentials of a job template may share."""
+    return credential["credential_type"], credential["inputs"].get("vault_id", "")
 
 
 def shown(item: Item) -> Item:

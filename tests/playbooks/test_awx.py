@@ -242,10 +242,20 @@ def test_surveys_are_valid(path: pathlib.Path) -> None:
     for question in survey["spec"]:
         assert question["type"] in TYPES
         assert question["variable"] in known
-        assert "default" not in question, "AWX would send it as an extra variable, which overrides the inventory"
+        assert "default" not in question, "even an empty default would override the inventory"
+        assert not question["required"] or question["variable"] in ("holdfast_confirm", "holdfast_migrate_from")
+        assert question["min"] <= question["max"]
+        if question["type"] == "multiplechoice":
+            assert len(question["choices"].split("\n")) > 1
         if question["type"] == "text" and not question["required"]:
-            assert question["min"] == 0, "an empty answer must be possible"
+            assert question["min"] == 0, "an empty answer is accepted"
     assert len({question["variable"] for question in survey["spec"]}) == len(survey["spec"])
+
+
+def test_every_playbook_for_operators_has_a_job() -> None:
+    """Only `clean` has none, because `decommission` removes a real cluster."""
+    jobs = "".join(path.read_text() for path in (ROOT / "awx").glob("*.yml"))
+    assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"holdfast.raft.{path.stem}\n" not in jobs] == ["clean"]
 
 
 def test_every_awx_playbook_has_a_job_template() -> None:

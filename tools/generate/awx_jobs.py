@@ -189,6 +189,7 @@ JOBS = {
     "migration plan": Job("Show what a migration would move, without changing anything.", MIGRATION, playbook="migrate", check=True),
     "seal": Job("Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600),
     "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", timeout=600),
+    "renew certificates": Job("Renew the certificates that expire soon, and change nothing else."),
     "rotate certificates": Job(
         "Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes to the servers.",
         (
@@ -219,6 +220,7 @@ JOBS = {
 VERBS = {
     "status": "show",
     "recover_quorum": "recover",
+    "renew_certificates": "renew the certificates of",
     "rotate_certificates": "rotate the certificates of",
     "renew_certificates": "renew the certificates of",
     "policies": "write the policies of",
@@ -288,6 +290,11 @@ SCHEDULES = [
         "name": "holdfast - a drill every night",
         "unified_job_template": "holdfast - drill",
         "rrule": "DTSTART;TZID=UTC:20260101T030000 RRULE:FREQ=DAILY;INTERVAL=1",
+    },
+    {
+        "name": "holdfast - renew certificates every week",
+        "unified_job_template": "holdfast - renew certificates",
+        "rrule": "DTSTART;TZID=UTC:20260105T050000 RRULE:FREQ=WEEKLY;INTERVAL=1;BYDAY=MO",
     },
     {
         "name": "holdfast - status every hour",

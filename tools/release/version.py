@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A script that prints the version. It fails if galaxy.yml, pyproject.toml and the server's `__version__` disagree."""
+"""A script that prints the version. It fails if galaxy.yml, pyproject.toml, the server's `__version__` and AWX's image disagree."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ PLACES = {
     "galaxy.yml": r"^version: (\S+)$",
     "node/pyproject.toml": r'^version = "([^"]+)"$',
     "node/src/holdfast/__init__.py": r'^__version__ = "([^"]+)"$',
+    "awx/execution-environment.yml": r'^ +version: "==([^"]+)"$',
 }
 
 
