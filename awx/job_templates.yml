@@ -364,24 +364,6 @@ controller_templates:
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rotate_certificates.json'') | from_json }}'
-  - name: holdfast - renew certificates
-    description: Renew the certificates that expire soon, and change nothing else.
-    playbook: renew_certificates.yml
-    project: holdfast
-    inventory: holdfast
-    job_type: run
-    credentials:
-      - holdfast hosts
-      - holdfast cluster
-    become_enabled: false
-    diff_mode: true
-    verbosity: 0
-    allow_simultaneous: false
-    job_slice_count: 1
-    ask_limit_on_launch: false
-    timeout: 1800
-    survey_enabled: false
-    survey_spec: {}
   - name: holdfast - policies
     description: Write an ACL policy for each kind of job, so that jobs need no root token.
     playbook: policies.yml

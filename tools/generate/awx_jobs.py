@@ -203,7 +203,6 @@ JOBS = {
             WAIT,
         ),
     ),
-    "renew certificates": Job("Renew the certificates that expire soon, and change nothing else."),
     "policies": Job("Write an ACL policy for each kind of job, so that jobs need no root token.", timeout=600),
     "export config": Job(
         "Write the cluster's mounts, policies, roles and groups to a file, as holdfast_config.",
@@ -222,7 +221,6 @@ VERBS = {
     "recover_quorum": "recover",
     "renew_certificates": "renew the certificates of",
     "rotate_certificates": "rotate the certificates of",
-    "renew_certificates": "renew the certificates of",
     "policies": "write the policies of",
     "export_config": "export the configuration of",
 }
