@@ -8,5 +8,5 @@ breaking_changes:
     it because a mount was not detected, list that directory in ``holdfast_persistent_paths``.
   - playbooks - an AWX job refuses a ``holdfast_home`` that belongs to another cluster, or that is empty although the cluster has been
     built. To begin with an empty one, set ``holdfast_adopt_home`` for one job.
-  - build, configure - an AWX job refuses to apply a secret that a lookup has generated inside its container. Let the lookup write below
+  - playbooks - an AWX job refuses to apply a secret that a lookup has generated inside its container. Let the lookup write below
     ``holdfast_home``.

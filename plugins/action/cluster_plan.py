@@ -90,6 +90,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             names |= used_by("build")
         of_first = values["hostvars"].raw_get(first)
         of_play = {name: value for name, value in values.items() if name not in of_first}
+        if self._generated and plan.playbook not in jobs.CONFIGURING:  # A secret that it generates must not stop a recovery.
+            names -= {"holdfast_config"}
         for host in plan.play_hosts:
             of_host = values if host == first else {**of_play, **values["hostvars"].raw_get(host)}
             for warning in ignored_variable_warnings(of_host):

@@ -62,3 +62,10 @@ def test_a_generated_password_must_persist(tmp_path: pathlib.Path, lookup: str, 
     extra, inventory = (config, {}) if as_extra_variable else ({}, config)
     output = launch(tmp_path, 1, "holdfast.raft.configure", f"-e{json.dumps(extra)}", **inventory).communicate()[0]
     assert ("has generated" in output, "TASK [Apply holdfast_config]" in output) == (refused, not refused), output
+
+
+@pytest.mark.parametrize(("variable", "refused"), [("holdfast_environment", True), ("holdfast_config", False)])
+def test_only_the_secrets_that_a_playbook_applies_count(tmp_path: pathlib.Path, variable: str, refused: bool) -> None:
+    generated = {variable: {"SECRET": f"{{{{ lookup('password', '{tmp_path}/password') }}}}"}}
+    output = launch(tmp_path, 1, "holdfast.raft.recover_quorum", **generated).communicate()[0]
+    assert ("has generated" if refused else "set holdfast_confirm") in output, output

@@ -53,6 +53,14 @@ class Keys:
         return Keys(self.shares_file, self.shares_command, self.shares_file, self.shares_command, apart=False)
 
     @property
+    def owners(self) -> list[str]:
+        """Return the server addresses that raft_bootstrap recorded beside the key file."""
+        if not self.shares_file or not os.path.isfile(f"{self.shares_file}.lock"):
+            return []
+        with open(f"{self.shares_file}.lock", encoding="utf-8") as stream:
+            return stream.read().split()
+
+    @property
     def place(self) -> str:
         """Return the file or command of the unseal keys, for use in messages."""
         return self.shares_file or self.shares_command[0]

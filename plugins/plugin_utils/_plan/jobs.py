@@ -17,7 +17,9 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 
 ANY_HOME = ("status", "seal")  # They must work in an emergency, and write nothing on the controller.
 READING = ("unseal", "drill", "export_config", "policies")  # An empty home misleads none of them.
-APPLYING = ("build", "configure")  # They give the cluster the secrets that the inventory generates.
+# These give the servers no value from the inventory, so a generated secret is not used.
+NOT_APPLYING = (*ANY_HOME, *READING, "snapshot", "shrink", "clean", "decommission", "renew_certificates")
+CONFIGURING = ("build", "configure")  # Only these apply holdfast_config.
 ADOPT = "run this job once with holdfast_adopt_home=true"
 
 
@@ -27,12 +29,6 @@ class Mark(t.NamedTuple):
     name: str
     cluster_id: str
     servers: list[str]
-
-    def is_same_cluster(self, other: Mark) -> bool:
-        """Compare two marks. A restore changes the ID, and new hosts change the addresses, so one match is enough."""
-        if set(self.servers) & set(other.servers):
-            return True
-        return self.cluster_id == other.cluster_id if self.cluster_id and other.cluster_id else self.name == other.name
 
 
 def persists(path: str) -> bool:
@@ -57,8 +53,8 @@ def check_home(plan: Plan, run_module: RunModule) -> None:
         return
     if plan.variables.flag("holdfast_adopt_home"):
         mark_home(plan, run_module)
-    elif mark := _read_mark(paths.mark):
-        if not mark.is_same_cluster(_present_mark(plan, run_module)):
+    elif mark := _read_mark(paths.mark) or _mark_of_keys(plan):
+        if _is_another_cluster(mark, plan, run_module):
             raise RaftError(
                 f"{paths.home} belongs to another cluster: {mark.name}, at {', '.join(mark.servers)}. Nothing was changed. Give each "
                 f"cluster its own holdfast_home. If this cluster replaces that one, {ADOPT}"
@@ -80,12 +76,13 @@ def mark_new_home(plan: Plan, run_module: RunModule, planned: PlanResult) -> Non
 def mark_home(plan: Plan, run_module: RunModule) -> None:
     """Record in a job's home that it belongs to this cluster."""
     if _has_mounted_home(plan) and not plan.check_mode and plan.playbook not in ANY_HOME and os.access(plan.paths.home, os.W_OK):
-        _files.write(plan.paths.mark, json.dumps(_present_mark(plan, run_module)._asdict()).encode(), 0o600)
+        mark = Mark(plan.name, _identity(_nodes(plan.api()["url"], run_module)), plan.api()["url"])
+        _files.write(plan.paths.mark, json.dumps(mark._asdict()).encode(), 0o600)
 
 
 def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
     """Raise RaftError if the inventory's lookups have `created` files that end with the job, unless a throw-away cluster is built."""
-    lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook in APPLYING else []
+    lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook not in NOT_APPLYING else []
     if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or _exists(plan, run_module)):
         raise RaftError(
             f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is thrown away after the "
@@ -116,22 +113,41 @@ def _is_empty(plan: Plan) -> bool:
 
 def _exists(plan: Plan, run_module: RunModule) -> bool:
     """Return whether the cluster has been initialized. A stopped server counts once its host has been inspected."""
-    return _has_data(plan) or any(node["initialized"] for node in _nodes(plan, run_module))
+    return _has_data(plan) or _is_initialized(_nodes(plan.api()["url"], run_module))
 
 
 def _has_data(plan: Plan) -> bool:
     return any((plan.hostvars[host].get("_holdfast_node_seen") or {}).get("has_data") for host in plan.wanted)
 
 
-def _nodes(plan: Plan, run_module: RunModule) -> list[ModuleResult]:
+def _nodes(urls: list[str], run_module: RunModule) -> list[ModuleResult]:
     """Return the state of each server. No secret is sent, and the wrong home has no CA with which to verify the certificates."""
     anonymous = {"token": "", "token_file": "", "token_command": [], "ca_cert": "", "validate_certs": False}
-    return list(run_module("raft_info", url=plan.api()["url"], probe=False, timeout=5, **anonymous)["nodes"])
+    return list(run_module("raft_info", url=urls, probe=False, timeout=5, **anonymous)["nodes"])
 
 
-def _present_mark(plan: Plan, run_module: RunModule) -> Mark:
-    identity = next((node["cluster_id"] for node in _nodes(plan, run_module) if node["cluster_id"]), "")
-    return Mark(plan.name, identity, plan.api()["url"])
+def _identity(nodes: list[ModuleResult]) -> str:
+    return next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
+
+
+def _is_initialized(nodes: list[ModuleResult]) -> bool:
+    return any(node["initialized"] for node in nodes)
+
+
+def _is_another_cluster(mark: Mark, plan: Plan, run_module: RunModule) -> bool:
+    """Compare a mark with the inventory's cluster. A restore changes the ID, and new hosts the addresses, so one match is enough."""
+    if set(mark.servers) & set(plan.api()["url"]):
+        return False
+    ours, theirs = (_nodes(urls, run_module) for urls in (plan.api()["url"], mark.servers))
+    if _identity(ours) and (marked := mark.cluster_id or _identity(theirs)):
+        return _identity(ours) != marked
+    return mark.name != plan.name or (_is_initialized(theirs) and not _is_initialized(ours))
+
+
+def _mark_of_keys(plan: Plan) -> Mark | None:
+    """Return a mark for a home that no job has marked, from the addresses that are recorded beside its key file."""
+    keys = plan.paths.keys
+    return Mark(plan.name, "", keys.owners) if persists(keys.shares_file) and keys.owners else None
 
 
 def _read_mark(path: str) -> Mark | None:

@@ -30,7 +30,7 @@ def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan a cluster's removal: find out whether the key file on the controller belongs to it, while its servers still respond."""
     path = plan.paths.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
-    owners = _owners(path)
+    owners = plan.paths.keys.owners
     here, noted = bool(path) and os.path.isfile(path), bool(set(owners) & set(addresses))
     ours = noted
     if here and not noted and plan.paths.certificates.known:
@@ -123,14 +123,6 @@ def _keys_of_snapshots(plan: Plan) -> list[Options]:
     if not scheduled and not any(glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
         return []
     return paths.unsaved("clean", [paths.keys.shares_file, paths.seal_key, paths.previous_seal_key])
-
-
-def _owners(path: str) -> list[str]:
-    """Return the server addresses that raft_bootstrap recorded beside the key file."""
-    if not path or not os.path.isfile(f"{path}.lock"):
-        return []
-    with open(f"{path}.lock", encoding="utf-8") as stream:
-        return stream.read().split()
 
 
 def _has_other_servers(state: str) -> bool:

@@ -67,7 +67,13 @@ def test_only_a_new_cluster_may_lose_its_seal_key_or_ca(job, planned, refused):
 
 @pytest.mark.parametrize(
     ("playbook", "allowed", "initialized", "refused"),
-    [("build", False, False, True), ("build", True, False, False), ("configure", True, True, True), ("recover_quorum", False, True, False)],
+    [
+        ("build", False, False, True),
+        ("build", True, False, False),
+        ("configure", True, True, True),
+        ("rolling_restart", False, True, True),
+        ("shrink", False, True, False),
+    ],
 )
 def test_a_generated_secret_must_persist(job, tmp_path, playbook, allowed, initialized, refused):
     run = job(playbook, holdfast_allow_ephemeral=allowed)
@@ -90,7 +96,7 @@ def test_the_home_of_another_cluster_is_refused(job, tmp_path, name, marked_id, 
     (tmp_path / "cluster.json").write_text(json.dumps({"name": name, "cluster_id": marked_id, "servers": addresses}))
     jobs.check_home(job("seal"), Servers())
     with outcome(refused, "belongs to another cluster"):
-        jobs.check_home(job("snapshot"), servers(cluster_id=present_id))
+        jobs.check_home(job("snapshot"), servers(bool(present_id), present_id))
 
 
 @pytest.mark.parametrize(
@@ -112,6 +118,31 @@ def test_an_empty_second_home_is_refused(job, tmp_path, playbook, given, file, i
         jobs.check_home(job(playbook, **given), servers(initialized))
 
 
+@pytest.mark.parametrize("marked", [True, False])
+@pytest.mark.parametrize(
+    ("ours", "theirs", "refused"),
+    [
+        ((False, ""), (True, "a"), True),
+        ((True, "b"), (True, "a"), True),
+        ((False, ""), (False, ""), False),
+        ((True, ""), (True, ""), False),
+    ],
+    ids=["new", "other", "rebuilt", "renamed and sealed"],
+)
+def test_a_running_cluster_of_the_same_name_keeps_its_home(job, tmp_path, marked, ours, theirs, refused):
+    (tmp_path / "env").touch()
+    if marked:
+        (tmp_path / "cluster.json").write_text(json.dumps({"name": "holdfast", "cluster_id": "a", "servers": OTHERS}))
+    else:
+        (tmp_path / "keys.lock").write_text(OTHERS[0])
+        (tmp_path / "keys").touch()
+    with outcome(refused, "belongs to another cluster"):
+        jobs.check_home(
+            job("build", holdfast_shares_file=f"{tmp_path}/keys"),
+            lambda module, url, **_options: servers(*(theirs if url == OTHERS else ours))(module),
+        )
+
+
 def test_a_home_is_adopted_once_and_no_token_is_sent(job, tmp_path):
     (tmp_path / "cluster.json").write_text("[]")
     asked = servers()
@@ -120,7 +151,7 @@ def test_a_home_is_adopted_once_and_no_token_is_sent(job, tmp_path):
         jobs.check_home(job("snapshot"), asked)
     jobs.check_home(job("snapshot", holdfast_adopt_home=True), asked)
     jobs.check_home(job("snapshot"), asked)
-    assert [options[name] for _module, options in asked.asked for name in ("token", "token_file", "token_command")] == ["", "", []] * 2
+    assert [options[name] for _module, options in asked.asked for name in ("token", "token_file", "token_command")] == ["", "", []]
 
 
 def test_an_interrupted_first_build_can_continue(job):
