@@ -110,8 +110,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             )
 
         if name in ("read", "plan"):
-            jobs.check_home(plan, run)
+            # This comes first, because describing the servers also templates the variables that this playbook does not use.
             jobs.check_generated(plan, run, self._generated.paths() if self._generated else ())
+            jobs.check_home(plan, run)
         # The previous play has validated the run, and the files that it checked may have changed since.
         validated = name != "read" and earlier.get("playbook") == plan.playbook
         if name in PLANNING_STEPS and not validated and (fault := first_error(plan)):

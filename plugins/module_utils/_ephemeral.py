@@ -71,7 +71,7 @@ def fault(path: str, way_out: str = "") -> str:
     return (
         f"{path} would be written inside an execution environment, which is thrown away after the job: {other}name a path that is "
         "mounted into it (in the playbooks: holdfast_home, or the variable for this path). If this path is persistent anyway, set "
-        "allow_ephemeral (in the playbooks: list it in holdfast_persistent_paths)"
+        "allow_ephemeral (in the playbooks: holdfast_persistent_paths, or holdfast_allow_ephemeral for a throw-away cluster)"
     )
 
 
