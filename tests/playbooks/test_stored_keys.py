@@ -54,7 +54,11 @@ def started(program: str, seal: str, home: pathlib.Path) -> t.Iterator[SingleSer
         block: dict[str, t.Any] | None = {"static": {}} if seal == "static" else None
         if seal == "transit":
             block = {"transit": stack.enter_context(transit_seal(LIVE, home / "transit"))}
-        yield stack.enter_context(SingleServer(program, home, block))
+        # Vault 2.0.1 can deadlock if autopilot updates its state just as a restore stops it. A single server needs no updates.
+        raft = {"path": str(home / "data"), "node_id": "n1", "performance_multiplier": "1"}
+        raft.update(autopilot_update_interval="1h", autopilot_reconcile_interval="2h")
+        settings = {"storage": {"raft": raft}} if program.endswith("vault") else {}
+        yield stack.enter_context(SingleServer(program, home, block, settings=settings))
 
 
 def proofs(server: SingleServer, shares_file: pathlib.Path, check: bool = False, **more: object) -> tuple[str, str]:
