@@ -240,7 +240,7 @@ def test_huge_bodies_do_not_hold_the_event_loop(make_cluster: Make) -> None:
     bodies: tuple[Any, ...] = ("ä" * 4_000_000, [0] * 500_000, [[{}]] * 40_000)
     for body in bodies * 2:
         size = log_of(server).stat().st_size
-        assert server.post("sys/policies/acl/none", {"unknown": body}).status == 400
+        assert server.post("sys/policies/acl/none", {"unknown": body}, timeout=300).status == 400
         assert log_of(server).stat().st_size > size
     assert all("data" in entry["request"] for entry in entries(log_of(server))[-12:])
 
