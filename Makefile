@@ -321,4 +321,5 @@ else
 	$(BIN)/python -m bench.identity
 	$(BIN)/python -m bench.conversion
 	$(BIN)/python -m bench.scheduled_snapshots
+	$(BIN)/python -m bench.recovery
 endif

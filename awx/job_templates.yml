@@ -202,6 +202,42 @@ controller_templates:
     timeout: 3600
     survey_enabled: false
     survey_spec: {}
+  - name: holdfast - recover secrets
+    description: Copy deleted secrets, KV mounts or policies from a snapshot into the running cluster.
+    playbook: recover_secrets.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 7200
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json }}'
+  - name: holdfast - compare secrets
+    description: Show what recover secrets would copy, without changing anything.
+    playbook: recover_secrets.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: check
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 7200
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json }}'
   - name: holdfast - restore
     description: Replace the cluster's data with that of a snapshot.
     playbook: restore.yml

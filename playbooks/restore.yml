@@ -3,6 +3,7 @@
 # Replaces the cluster's data with the snapshot holdfast_snapshot_file. In an AWX workflow, the default is the file that an earlier job saved.
 # With holdfast_restore_from, the snapshot comes from the target of holdfast_snapshot_schedule instead.
 # The current state is saved first in holdfast_snapshot_dir, unless holdfast_backup=false.
+# To get single secrets back and keep all later writes, use the playbook recover_secrets instead.
 #
 # For a snapshot with other keys, give its key file as holdfast_restore_shares_file. These keys are tried on the snapshot before anything is
 # sent, and they become the cluster's keys. The replaced keys are saved in holdfast_old_keys_dir. With holdfast_force and

@@ -56,10 +56,7 @@ def _open_copy(action: ActionModule, task_vars: Values, clusters: Clusters, snap
     """Open a snapshot in a sandbox on the task's host, and return the inventory of that copy. Raise Refused if that is impossible here."""
     new, name = clusters.new, task_vars["inventory_hostname"]
     host = SandboxHost(action, task_vars, location=action._task.args.get("location") or {})
-    for package in host.lacks("bwrap"):
-        if new.check_mode:
-            raise Refused(f"{name} lacks the package {package}, which only a run without --check installs")
-        host.install(package)
+    host.require("bwrap", check_mode=new.check_mode)
     sources = {
         "shares_file": clusters.keys,
         "shares_command": [],

@@ -26,7 +26,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum impor
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
 
 
-def local_snapshot(options: Values) -> tuple[str, Selection | None]:
+def local_snapshot(options: Values, before: int = 0) -> tuple[str, Selection | None]:
     """Return the snapshot that the option `path` means, and how it was chosen if that is a directory. Raise RaftError if there is none."""
     path = options["path"]
     if os.path.isfile(path):
@@ -35,7 +35,7 @@ def local_snapshot(options: Values) -> tuple[str, Selection | None]:
         raise RaftError(f"there is no {path} on the controller. Save a snapshot with the playbook snapshot, or set holdfast_snapshot_file")
     sizes = {entry.name: entry.stat().st_size for entry in os.scandir(path) if entry.is_file()}
     files = {**{name + CHECKSUM: 0 for name in sizes}, **sizes}  # The playbook snapshot gives a file its name only when it is complete.
-    selection = Selection.of(files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time())
+    selection = Selection.of(files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time(), before)
     return os.path.join(path, selection.name.file), selection
 
 

@@ -50,6 +50,15 @@ class SandboxHost:
         install_package(self._action, self._task_vars, package)
         self._action._remove_tmp_path(self._action._connection._shell.tmpdir)
 
+    def require(self, *programs: str, check_mode: bool) -> bool:
+        """Install the programs that are missing, and return whether there were any. In check mode, raise Refused instead."""
+        for package in self.lacks(*programs):
+            if check_mode:
+                name = self._task_vars["inventory_hostname"]
+                raise Refused(f"{name} lacks the package {package}, which only a run without --check installs")
+            self.install(package)
+        return bool(self.lacks(*programs))
+
     def run(self, snapshot_file: str, package_file: str = "", **fields: t.Any) -> Values:
         """Send the files and an Order with `fields`, and return the fields of the Report, and the `result`."""
         with contextlib.ExitStack() as stack:

@@ -66,6 +66,8 @@ def is_running(pid: int) -> bool:
 class Drill:
     """A run of the playbook. Its temporary files, and those of the host, are below `scratch`."""
 
+    playbook = "drill"
+
     def __init__(self, server: SingleServer, home: pathlib.Path, *arguments: str, **variables: object) -> None:
         self.scratch, tools = home / "scratch", home / "bin"
         for directory in (self.scratch, tools):
@@ -96,7 +98,7 @@ class Drill:
             "PATH": f"{tools}:{os.environ['PATH']}",
             "TMPDIR": str(self.scratch),
         }
-        command = [PROGRAMS / "ansible-playbook", "-i", home / "hosts.json", "holdfast.raft.drill", *arguments]
+        command = [PROGRAMS / "ansible-playbook", "-i", home / "hosts.json", f"holdfast.raft.{self.playbook}", *arguments]
         self._log = home / "output"
         with self._log.open("wb") as log:
             self.process = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -113,3 +115,13 @@ class Drill:
         assert (report["verdict"], bool(status)) == (verdict, verdict in ("failed", "refused")), self.output
         assert not list(self.scratch.iterdir())
         return dict(report)
+
+
+class RecoverSecrets(Drill):
+    playbook = "recover_secrets"
+
+    def finish(self, fails: bool = False) -> str:
+        """Wait for the run, and return its output on one line."""
+        assert bool(self.process.wait()) == fails, self.output
+        assert not list(self.scratch.iterdir())
+        return " ".join(self.output.split())

@@ -47,7 +47,8 @@ COVERS = {
 KNOWN = rf"{COLLECTION}|(node|tests|tools|docs|bench|awx|monitoring|extensions|changelogs|LICENSES|\.ci)/|\.|.*\.(md|toml)$|Makefile"
 # The files that serve only one feature. A test or scenario covers them only if its text mentions that feature.
 FEATURES = {
-    r"(plugins|playbooks)/.*drill": r"drill|migrate",  # A move is tried in the same sandbox.
+    r"(plugins|playbooks)/.*drill": r"drill|migrate|recover.secrets",  # They use the same sandbox.
+    r"(plugins|playbooks)/.*(_items/|_snapshot_search|secret_recovery|recover_secrets)": r"recover.secrets",
     r"(plugins|playbooks)/.*(migrat|_converter)|node/src/holdfast/convert/": r"migrat|conver|restore",
     r"(plugins|playbooks)/.*recover_quorum|plugins/plugin_utils/_plan/recovery": r"recover_quorum|diagnosis|broken_clusters",
     r"playbooks/rekey\.yml|plugins/plugin_utils/_steps/rekey": r"rekey",

@@ -103,6 +103,14 @@ CONFIGURATION = (
     Question("holdfast_config_resend_only", "Entries to send again", "Their paths, with commas."),
     Question("holdfast_confirm", "Name of the cluster", "Only needed to remove a mount and its data."),
 )
+ITEMS = (
+    Question("holdfast_items", "Items", "With commas, such as secret/app, secret/team/, sys/policies/acl/deploy.", required=True),
+    Question("holdfast_items_before", "Before", "A time such as 2026-03-01T14:30Z; empty: the newest snapshot that has the item."),
+    Question("holdfast_items_overwrite", "Replace items that differ", choices=("false", "true")),
+    Question("holdfast_items_to", "Copy to", "Another path; empty: the items' own paths."),
+    Question("holdfast_snapshot_file", "File", f"{FILE}; empty: the stored snapshots."),
+    Question("holdfast_restore_shares_file", "Earlier keys", "The key file for snapshots from before a rekey."),
+)
 JOBS = {
     "build": Job("Build the cluster of the inventory, or bring it to the state that the inventory describes.", NEW),
     "plan": Job("Show what a build would change, without changing it.", NEW, playbook="build", check=True),
@@ -155,6 +163,10 @@ JOBS = {
     "snapshot": Job("Save a snapshot.", (SAVED, KEPT)),
     "snapshot schedule": Job("Install the timers of holdfast_snapshot_schedule, and replace their tokens if necessary."),
     "drill": Job("Restore the newest snapshot in a sandbox, read every secret, and rehearse a pending upgrade.", timeout=3600),
+    "recover secrets": Job("Copy deleted secrets, KV mounts or policies from a snapshot into the running cluster.", ITEMS, timeout=7200),
+    "compare secrets": Job(
+        "Show what recover secrets would copy, without changing anything.", ITEMS, timeout=7200, playbook="recover_secrets", check=True
+    ),
     "restore": Job(
         "Replace the cluster's data with that of a snapshot.",
         (

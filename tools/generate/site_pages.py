@@ -60,6 +60,7 @@ NAVIGATION = {
         "docs/backup-and-restore",
         "docs/scheduled-snapshots",
         "docs/drill",
+        "docs/recover-secrets",
         "docs/status",
         "docs/quorum-loss",
         "docs/migrate",

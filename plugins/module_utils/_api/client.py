@@ -152,7 +152,7 @@ class Client:
         with self._send("PUT", path, json.dumps(body).encode()) as response:
             content = _read(response)
             if response.status_code != 200:
-                raise _error(response.status_code, self._where(path), content)
+                raise error_of(response.status_code, self._where(path), content)
             return content
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any], only_start: bool = False) -> int:
@@ -165,7 +165,7 @@ class Client:
         headers = {"Accept-Encoding": "identity", **({"Range": f"bytes=0-{PARTIAL_DOWNLOAD_BYTES - 1}"} if only_start else {})}
         with self._send("GET", path, None, headers) as response:
             if response.status_code not in ((200, 206) if only_start else (200,)):
-                raise _error(response.status_code, self._where(path), _read(response))
+                raise error_of(response.status_code, self._where(path), _read(response))
             with _transport_errors(self._where(path)):
                 for chunk in response.iter_content(CHUNK):
                     length += len(chunk)
@@ -423,7 +423,7 @@ def _read(response: t.Any) -> bytes:
 def _parse_response(response: t.Any, where: str, ok: t.Sequence[int]) -> Response:
     content = _read(response)
     if response.status_code not in ok:
-        raise _error(response.status_code, where, content)
+        raise error_of(response.status_code, where, content)
     body = _decode(content)
     if body is None:
         raise ApiError(
@@ -449,7 +449,7 @@ def _decode(content: bytes) -> dict[str, t.Any] | None:
     return body if isinstance(body, dict) else None
 
 
-def _error(status: int, where: str, content: bytes) -> ApiError:
+def error_of(status: int, where: str, content: bytes) -> ApiError:
     errors = [_plain(str(error)) for error in (_decode(content) or {}).get("errors") or []]
     text = "; ".join(errors) or ("the server may expect https" if status == 400 and where.startswith("http:") else "no reason given")
     return CLASSES.get(status, ApiError)(f"{where} answered {status}: {text}", status, where, errors)

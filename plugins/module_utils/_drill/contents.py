@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import hashlib
 import http
@@ -16,8 +15,9 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError, Sealed
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Sealed
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 MAX_NAMES = 5  # In a message.
@@ -67,19 +67,17 @@ class Reader:
     """A reader of all contents of a server, with a root token."""
 
     def __init__(self, api: Api) -> None:
-        self._api, self._found = api, Contents()
+        self._api, self._browser, self._found = api, Browser(api), Contents()
 
     def read(self) -> Contents:
         """Return the contents. Raise RaftError if anything cannot be read."""
-        with contextlib.suppress(ApiError):  # A rate limit of the original would only slow the drill down.
-            for name in self._keys("sys/quotas/rate-limit/"):
-                self._api.request("DELETE", f"sys/quotas/rate-limit/{_kv.quoted(name)}")
+        self._browser.lift_rate_limits()
         self._namespace("")
         return self._found
 
     def _namespace(self, prefix: str) -> None:
-        mounts = self._get(f"{prefix}sys/mounts")
-        names = (mounts, self._get(f"{prefix}sys/auth"), self._keys(f"{prefix}sys/policies/acl/"))
+        mounts = self._browser.get(f"{prefix}sys/mounts")
+        names = (mounts, self._browser.get(f"{prefix}sys/auth"), self._browser.keys(f"{prefix}sys/policies/acl/"))
         for kind, found in zip(OBJECTS, names):
             self._found.objects[kind].update(prefix + name for name in found)
         paths = [prefix + path for path in (*mounts, *(f"auth/{name}" for name in names[1]))]
@@ -87,56 +85,28 @@ class Reader:
         for path, mount in mounts.items():
             if mount["type"] in _kv.ENGINES:
                 self._engine(prefix + path, versioned=_kv.version(mount) == 2)
-        for child in self._keys(f"{prefix}sys/namespaces/"):
+        for child in self._browser.keys(f"{prefix}sys/namespaces/"):
             try:
                 self._namespace(prefix + child)
             except Sealed:
                 self._found.sealed.append(prefix + child)
 
     def _engine(self, mount: str, versioned: bool) -> None:
-        pending = [""]
-        while pending:
-            folder = pending.pop()
-            for key in self._keys(f"{mount}{'metadata/' if versioned else ''}{folder}"):
-                if key.endswith("/"):
-                    pending.append(folder + key)
-                elif versioned:
-                    self._versions(mount, folder + key)
-                else:
-                    self._found.hashes[mount + folder + key] = _hash(self._get(mount + folder + key))
-                    self._found.secrets += mount + folder + key != record.PATH
+        for path in self._browser.secrets(mount, versioned):
+            if versioned:
+                self._versions(mount, path)
+            else:
+                self._found.hashes[mount + path] = _hash(self._browser.get(mount + path))
+                self._found.secrets += mount + path != record.PATH
 
     def _versions(self, mount: str, path: str) -> None:
-        """Read each version of a secret in a KV version 2 engine, except the deleted and destroyed ones."""
-        before = len(self._found.hashes)
-        for number, version in (self._get(f"{mount}metadata/{path}").get("versions") or {}).items():
-            if version.get("destroyed"):
-                continue
-            name, deletion = f"{mount}{path} (version {number})", _kv.deletion_time(version)
-            try:
-                self._found.hashes[name] = _hash(self._get(f"{mount}data/{path}", f"?version={number}")["data"])
-            except NotFound:
-                if not _kv.is_due(deletion, time.time()):
-                    raise
-            if deletion:
+        before, metadata = len(self._found.hashes), self._browser.get(f"{mount}metadata/{path}")
+        for number, data in self._browser.versions(mount, path, metadata):
+            name = f"{mount}{path} (version {number})"
+            self._found.hashes[name] = _hash(data)
+            if deletion := _kv.deletion_time(metadata["versions"][number]):
                 self._found.expiring[name] = deletion
         self._found.secrets += len(self._found.hashes) > before
-
-    def _keys(self, path: str) -> list[str]:
-        try:
-            return list(self._get(path, "?list=true").get("keys") or ())
-        except NotFound as exc:
-            if exc.errors and "sys/" not in path:  # An empty folder comes without a message.
-                raise
-            return []
-
-    def _get(self, path: str, query: str = "") -> Body:
-        target = _kv.quoted(path) + query
-        try:
-            return _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]).get("data") or {}
-        except ApiError as exc:
-            reason = "; ".join(exc.errors) or "no reason given"
-            raise type(exc)(f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors) from None
 
 
 def _hash(data: t.Any) -> bytes:

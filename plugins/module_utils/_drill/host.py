@@ -29,7 +29,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import CHUNK, Target
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory, relay, sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.key_service import KeyService, key_service
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import DRILL, Order
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import ARCHIVE_ONLY, FAILED, PASSED, REFUSED, Report
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
@@ -50,11 +50,15 @@ OUTPUT = threading.Lock()  # Keeps the heartbeat out of the report.
 
 
 class Drill:
-    """One drill on this host. It fills in `report` as it proceeds. `result` is what the program in the sandbox returns besides."""
+    """One drill on this host. It fills in `report` as it proceeds.
+
+    For another program than the drill's own, it adds to `more`: the program's `result`, the Unix time at which the snapshot was `made`, and
+    the names of the `older` snapshots at the target.
+    """
 
     def __init__(self, order: Order, program: t.BinaryIO, report: Report) -> None:
         self._order, self._report = order, report
-        self.result: t.Any = None
+        self.more: dict[str, t.Any] = {}
         self._schedule = Schedule(**order.schedule) if order.schedule else None
         self._snapshot = _anonymous_file()
         self._files = {sandbox.PROGRAM: program, sandbox.SNAPSHOT: self._snapshot}
@@ -74,6 +78,7 @@ class Drill:
         name = SnapshotName.parse(report.file)
         if made := name.time if name else described.made:
             report.age_seconds = max(0, int(now - made))
+            self.more["made"] = int(made)
         begun, needs_service = None, contents.seal_type not in ("shamir", "static")
         try:
             memory.check(described.size, self._package_size, taken=report.size + self._package_size)
@@ -87,7 +92,7 @@ class Drill:
                 f"it is complete and undamaged, but it was not restored{' and the upgrade was not rehearsed' if order.package else ''}, "
                 f"because {exc}"
             )
-        if selection and self._schedule:
+        if selection and self._schedule and order.inside == DRILL:
             selection.check_not_rebuilt(report.counts.get("secrets"))
             selection.check_schedule(self._schedule.every, begun, now)
 
@@ -95,8 +100,9 @@ class Drill:
         order, report = self._order, self._report
         target = Target(schedule)
         report.source = target.place
-        selection = Selection.of(target.files(), target.place, order.cluster, order.snapshot, order.running, time.time())
+        selection = Selection.of(target.files(), target.place, order.cluster, order.snapshot, order.running, time.time(), order.before)
         report.file, report.warnings = selection.name.file, selection.warnings
+        self.more["older"] = selection.older
         memory.check(selection.size, self._package_size, taken=self._package_size)
         report.sha256 = target.download(report.file, self._snapshot.write)
         return selection
@@ -145,7 +151,7 @@ class Drill:
             report.recovery_seconds, report.version = round(elapsed + found["restore_seconds"], 1), found["version"]
         report.counts, report.upgrade = found.get("counts", {}), found.get("upgrade", {})
         report.warnings += [f"the namespace {name} has a seal of its own, and was not read" for name in found.get("sealed", ())]
-        self.result = found.get("result")
+        self.more["result"] = found.get("result")
         if "error" in found:
             raise (Refused if found["refused"] else RaftError)(found["error"])
         return int(found.get("begun", 0))
@@ -210,12 +216,13 @@ def main(program: t.BinaryIO) -> None:
     source, began = sys.stdin.buffer, time.monotonic()
     order = Order.read(source)
     report = Report(product=order.product, file="" if order.schedule else order.snapshot)
-    more = {}
+    more: dict[str, t.Any] = {}
     try:
         drill = Drill(order, program, report)
+        more = drill.more
         drill.run(source)
-        more = {"result": drill.result} if drill.result else {}
     except RaftError as exc:
+        more["damaged"] = isinstance(exc, ArchiveError)
         report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, order.hidden(str(exc))
     except OSError as exc:
         report.verdict, report.reason = REFUSED, order.hidden(f"this host cannot run it: {exc}. Correct that, or set holdfast_drill_host")
@@ -223,5 +230,5 @@ def main(program: t.BinaryIO) -> None:
     while source.read(CHUNK):
         pass  # Ansible would report a lost connection if it could not send everything.
     with OUTPUT:
-        sys.stdout.write(f"\n{json.dumps({**dataclasses.asdict(report), **more})}\n")
+        sys.stdout.write(f"\n{json.dumps({**dataclasses.asdict(report), **({} if order.inside == DRILL else more)})}\n")
         sys.stdout.flush()

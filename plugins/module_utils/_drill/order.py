@@ -10,6 +10,8 @@ import dataclasses
 import json
 import typing as t
 
+DRILL = "_drill.inside"
+
 
 @dataclasses.dataclass(frozen=True)
 class Order:
@@ -19,6 +21,7 @@ class Order:
     - `places`: the files and directories that the executable and Python need.
     - `schedule`: the fields of the `Schedule` whose target has the snapshot. If it is None, the controller sends the file.
     - `snapshot`: the name of that file, or else what to choose at the target, as for `choice.choose`.
+    - `before`: if it is not 0, only snapshots from before this Unix time are chosen.
     - `running`: the ID of the running cluster, if it is known.
     - `package`: the name of the release file or holdfast archive to rehearse an upgrade with, or an empty string.
     - `python`: the interpreter with which to install a holdfast archive.
@@ -36,6 +39,7 @@ class Order:
     places: t.Sequence[str]
     snapshot: str
     timeout: int
+    before: int = 0
     running: str = ""
     package: str = ""
     python: str = ""
@@ -44,7 +48,7 @@ class Order:
     files: t.Sequence[str] = ()
     relay: int = 0
     key_error: str = ""
-    inside: str = "_drill.inside"
+    inside: str = DRILL
     task: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
     schedule: t.Mapping[str, t.Any] | None = dataclasses.field(default=None, repr=False)
     shares: t.Sequence[str] = dataclasses.field(default=(), repr=False)

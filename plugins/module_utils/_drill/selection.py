@@ -24,12 +24,14 @@ class Selection(t.NamedTuple):
     size: int
     others: t.Mapping[str, int]
     is_named: bool = False  # The operator asked for this very file.
+    older: t.Sequence[str] = ()  # Otherwise the earlier snapshots of the same cluster, newest first.
 
     @classmethod
-    def of(cls, files: t.Mapping[str, int], place: str, cluster: str, wanted: str, running: str, now: float) -> Selection:
+    def of(cls, files: t.Mapping[str, int], place: str, cluster: str, wanted: str, running: str, now: float, before: int = 0) -> Selection:
         """Choose among `files`, which maps names to sizes. Unless `wanted` says otherwise, take the running cluster's newest.
 
-        Raise RaftError if there is no such snapshot, or several clusters come into question.
+        With `before`, take the newest from before that Unix time. Raise RaftError if there is no such snapshot, or several clusters come
+        into question.
         """
         is_latest = wanted in ("", choice.LATEST)
         stored = names.complete(files, cluster, now)
@@ -38,9 +40,15 @@ class Selection(t.NamedTuple):
         except Refused as exc:
             advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
+        own = [] if wanted == name.file else [other for other in reversed(stored) if other.cluster_id == name.cluster_id]
+        if before and own:
+            if own[-1].time >= before:
+                raise RaftError(f"{place} has no snapshot from before that time. The oldest is {own[-1].file}")
+            name = next(other for other in own if other.time < before)
+        older = [other.file for other in own if other.time < name.time]
         others = [other for other in stored if other.cluster_id != name.cluster_id and not other.is_replaced(files)]
         newest = {other.cluster_id: other.file for other in others if is_latest}
-        return cls(name, files[name.file], {file: files[file] for file in newest.values()}, is_named=wanted == name.file)
+        return cls(name, files[name.file], {file: files[file] for file in newest.values()}, wanted == name.file, older)
 
     @property
     def warnings(self) -> list[str]:

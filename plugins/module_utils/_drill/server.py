@@ -52,6 +52,8 @@ def configuration(order: Order) -> dict[str, t.Any]:
         listener["disable_unauthed_generate_root_endpoints"] = False
     if order.product != HOLDFAST.name:
         listener["max_request_size"] = 1 << 40
+        # Vault 2.0.1 can deadlock if autopilot runs during a restore. A single server does not need it.
+        settings["storage"]["raft"].update(autopilot_update_interval="1h", autopilot_reconcile_interval="2h")
     if order.relay:
         settings["seal"] = order.seal
     for name, key_id in zip(("current_key", "previous_key"), order.seal_keys):

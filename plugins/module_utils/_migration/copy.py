@@ -6,16 +6,15 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import is_broken
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Hasher
@@ -46,9 +45,7 @@ def survey(order: Order, found: dict[str, t.Any]) -> None:
     """Add the copy's inventory to `found`, with the paths that it cannot serve. `order.task` has the arguments of the Survey."""
     with inside.restored(order, found) as server:
         copy = Copy(server.api, order.product, found["version"])
-        for path in copy.get("sys/audit"):  # Their logs would fill the sandbox's memory.
-            with contextlib.suppress(ApiError):
-                server.api.request("DELETE", f"sys/audit/{_kv.quoted(path)}")
+        Browser(server.api).disable_audit()
         reading = Survey(copy, Hasher(order.task["key"]), order.task["products"], order.task["left_behind"])
         inventory = reading.take()
         for item in inventory.items:

@@ -302,6 +302,16 @@ SETTINGS = {
     "holdfast_drill_from": Setting(
         "str", "The stored snapshot to try: its name, or a cluster ID for that cluster's newest.", "drill", "the running cluster's newest"
     ),
+    # Recovery of single items
+    "holdfast_items": Setting(
+        "list",
+        "The KV secrets, folders, KV mounts and policies to recover, such as `secret/app`, `secret/team/` and `sys/policies/acl/deploy`.",
+        "recover_secrets",
+    ),
+    "holdfast_items_overwrite": Setting("bool", "Also replace items that exist and differ.", "recover_secrets", "false"),
+    "holdfast_items_to": Setting("str", "The path to copy the items to.", "recover_secrets", "their own paths"),
+    "holdfast_items_before": Setting("raw", "Use only snapshots from before this time, such as `2026-03-01T14:30Z`.", "recover_secrets"),
+    "holdfast_items_max_snapshots": Setting("int", "How many snapshots to try, from the newest backwards.", "recover_secrets", "24"),
     # General
     "holdfast_confirm": Setting(
         "str",
@@ -363,6 +373,7 @@ LOCATION_VARIABLES = tuple(
 INCLUDED = {
     "grow": ("build",),
     "migrate": ("restore",),
+    "recover_secrets": ("drill",),
     "renew_certificates": ("build",),
     "rotate_certificates": ("build",),
     "upgrade": ("build", "snapshot"),
@@ -386,6 +397,7 @@ ADDED_AFTER_0_2 = (
     "holdfast_config",
     "holdfast_export_file",
     "holdfast_firewall",
+    "holdfast_items",
     "holdfast_certificate_days",
     "holdfast_data_dir",
     "holdfast_drill_host",

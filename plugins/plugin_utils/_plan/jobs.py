@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Pl
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 
 ANY_HOME = ("status", "seal")  # They must work in an emergency, and write nothing on the controller.
-READING = ("unseal", "drill", "export_config", "policies")  # An empty home misleads none of them.
+READING = ("unseal", "drill", "recover_secrets", "export_config", "policies")  # An empty home misleads none of them.
 # These give the servers no value from the inventory, so a generated secret is not used.
 NOT_APPLYING = (*ANY_HOME, *READING, "snapshot", "shrink", "clean", "decommission", "renew_certificates")
 CONFIGURING = ("build", "configure")  # Only these apply holdfast_config.

@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
 from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
@@ -244,8 +245,20 @@ def check_drill(plan: Plan) -> str:
     if wanted and not choice.is_valid(wanted):
         return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
     if plan.variables.text("holdfast_restore_from") not in ("", choice.LATEST) and not (wanted or snapshot_given(plan)):
-        return "The drill does not use holdfast_restore_from, and would try another snapshot. To try that one, set holdfast_drill_from"
+        return "This playbook does not use holdfast_restore_from, and would try another snapshot. To try that one, set holdfast_drill_from"
     return "Set only one of holdfast_drill_from and holdfast_snapshot_file" if wanted and snapshot_given(plan) else ""
+
+
+def check_items(plan: Plan) -> str:
+    """Refuse a recovery of invalid items, or with two choices of its snapshot."""
+    variables = plan.variables
+    try:
+        Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
+        before = parse_time(variables.text("holdfast_items_before"))
+    except RaftError as exc:
+        return str(exc)
+    is_named = os.path.isfile(snapshot_given(plan)) or variables.text("holdfast_drill_from").endswith(".snap")
+    return "Either name a snapshot, or set holdfast_items_before" if before and is_named else ""
 
 
 def check_clean_confirmation(plan: Plan) -> str:
@@ -408,6 +421,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "build": (*BUILD, *SCHEDULE, check_config),
     "snapshot_schedule": (check_schedule_is_set, *SCHEDULE),
     "drill": (check_drill, check_schedule),
+    "recover_secrets": (check_items, check_drill, check_schedule),
     "configure": (check_config, check_config_is_set),
     "export_config": (check_export_file,),
     "grow": (*BUILD, *SCHEDULE, check_ca_is_present),

@@ -20,7 +20,7 @@ def candidates(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> Plan
     If this kind of cluster allows no drill, raise RaftError. In a workflow, only say so, because that must not prevent its upgrades.
     """
     if reason := _obstacle(plan):
-        if not plan.variables.text("holdfast_result_snapshot"):
+        if plan.playbook != "drill" or not plan.variables.text("holdfast_result_snapshot"):
             raise RaftError(reason)
         return {"no_drill": reason}
     named = plan.variables.text("holdfast_drill_host")
@@ -29,10 +29,11 @@ def candidates(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> Plan
 
 def _obstacle(plan: Plan) -> str:
     """Return the reason why the inventory allows no drill, or an empty string."""
+    verdict, verb = ("No drill is possible", "Test") if plan.playbook == "drill" else ("No snapshot can be opened", "Use")
     if plan.in_database:
-        return "No drill is possible, because the data is in PostgreSQL. Test the database's own backups instead"
+        return f"{verdict}, because the data is in PostgreSQL. {verb} the database's own backups instead"
     if plan.leave_sealed and not plan.variables.text("holdfast_restore_shares_file"):
-        return "No drill is possible, because the key holders have the unseal keys. Give enough of them in holdfast_restore_shares_file"
+        return f"{verdict}, because the key holders have the unseal keys. Give enough of them in holdfast_restore_shares_file"
     return ""
 
 
@@ -57,7 +58,8 @@ def _rank(node: ModuleResult) -> int:
 def _options(plan: Plan, host: str) -> Options:
     variables, own = plan.variables, RunVariables(plan.hostvars[host])
     other_shares, wanted = variables.path("holdfast_restore_shares_file"), variables.text("holdfast_drill_from")
-    saved = "" if wanted else variables.path("holdfast_result_snapshot")  # In an AWX workflow, an earlier job may have saved it.
+    # In an AWX workflow, an earlier job may have saved the snapshot. That one would lack a deleted secret.
+    saved = "" if wanted or plan.playbook != "drill" else variables.path("holdfast_result_snapshot")
     named = [text for text in map(own.text, ("holdfast_node_archive", "holdfast_release")) if text not in ("", "auto")]
     packages = [text if is_download(text) else absolute(text) for text in named]
     extras = own.names("holdfast_node_extras" if own.has("holdfast_node_extras") else "holdfast_extras")

@@ -50,6 +50,12 @@ steps:
   - job: snapshot schedule
   - job: drill
     prints: The drill on vault1 passed
+  - job: compare secrets
+    answers: {holdfast_items: sys/policies/acl/holdfast-status, holdfast_items_to: sys/policies/acl/copy}
+    prints: 1 missing, 0 recovered
+  - job: recover secrets
+    answers: {holdfast_items: sys/policies/acl/holdfast-status, holdfast_items_to: sys/policies/acl/copy}
+    prints: 1 missing, 1 recovered
   - job: seal
     unused: true
   - job: unseal

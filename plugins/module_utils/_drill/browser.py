@@ -1,0 +1,80 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Reading of paths and KV folders from the restored server in the sandbox."""
+
+from __future__ import annotations
+
+import contextlib
+import http
+import json
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound
+
+
+class Browser:
+    """A reader with a root token. `parse` decodes the responses. Its errors name the path that cannot be read."""
+
+    def __init__(self, api: Api, parse: t.Callable[[bytes], t.Any] = json.loads) -> None:
+        self._api, self._parse = api, parse
+
+    def lift_rate_limits(self) -> None:
+        """Remove the original's rate limits, which would only slow the reading down."""
+        self._remove("sys/quotas/rate-limit/", self.keys)
+
+    def disable_audit(self) -> None:
+        """Remove the audit devices, whose logs would fill the sandbox's memory. Those from a configuration file stay."""
+        self._remove("sys/audit/", lambda path: self.get(path.rstrip("/")))
+
+    def _remove(self, folder: str, listed: t.Callable[[str], t.Iterable[str]]) -> None:
+        with contextlib.suppress(ApiError):
+            for name in listed(folder):
+                with contextlib.suppress(ApiError):
+                    self._api.request("DELETE", folder + _kv.quoted(name))
+
+    def secrets(self, mount: str, versioned: bool, folder: str = "") -> t.Iterator[str]:
+        """Yield the path within the mount of each secret below `folder`."""
+        pending = [folder]
+        while pending:
+            folder = pending.pop()
+            for key in self.children(mount, versioned, folder):
+                if key.endswith("/"):
+                    pending.append(folder + key)
+                else:
+                    yield folder + key
+
+    def children(self, mount: str, versioned: bool, folder: str) -> list[str]:
+        return self.keys(f"{mount}{'metadata/' if versioned else ''}{folder}")
+
+    def versions(self, mount: str, path: str, metadata: Body) -> t.Iterator[tuple[str, t.Any]]:
+        """Yield the number and data of each version of a secret, oldest first, except the deleted and destroyed ones."""
+        for number, version in sorted((metadata.get("versions") or {}).items(), key=lambda pair: int(pair[0])):
+            if version.get("destroyed"):
+                continue
+            try:
+                yield number, self.get(f"{mount}data/{path}", f"?version={number}")["data"]
+            except NotFound:
+                if not _kv.is_due(_kv.deletion_time(version), time.time()):
+                    raise
+
+    def keys(self, path: str) -> list[str]:
+        try:
+            return list(self.get(path, "?list=true").get("keys") or ())
+        except NotFound as exc:
+            if exc.errors and "sys/" not in path:  # An empty folder comes without a message.
+                raise
+            return []
+
+    def get(self, path: str, query: str = "") -> Body:
+        pieces: list[bytes] = []
+        try:
+            _kv.retry(lambda: self._api.download(_kv.quoted(path) + query, pieces.append), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
+        except ApiError as exc:
+            reason = "; ".join(exc.errors) or "no reason given"
+            raise type(exc)(f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors) from None
+        return self._parse(b"".join(pieces) or b"{}").get("data") or {}

@@ -1,0 +1,132 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The program that restores a snapshot in the sandbox, and reads the items to recover from that copy."""
+
+from __future__ import annotations
+
+import difflib
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound
+from ansible_collections.holdfast.raft.plugins.module_utils._items import transfer, values
+from ansible_collections.holdfast.raft.plugins.module_utils._items.names import POLICIES, mount_of
+from ansible_collections.holdfast.raft.plugins.module_utils._items.values import Fields
+
+
+class SavedSecret(t.TypedDict):
+    """A secret in a snapshot. `versions` has the JSON text of the readable versions by their numbers, oldest first."""
+
+    versions: dict[str, str]
+    settings: Fields
+
+
+class SavedMount(t.TypedDict):
+    """A KV mount in a snapshot: its entry in the mount table, and the settings at its path `config`."""
+
+    path: str
+    entry: Fields
+    settings: Fields
+
+
+class Found(t.TypedDict, total=False):
+    """The contents of one item in a snapshot. If there are none, `absent` is set to a hint, which may be empty."""
+
+    absent: str
+    mount: SavedMount
+    secrets: dict[str, SavedSecret]
+    deleted: list[str]  # The secrets whose current version was already deleted or destroyed.
+    policies: dict[str, Fields]
+
+
+class Extractor:
+    """A reader of items from a server, with a root token."""
+
+    def __init__(self, api: Api) -> None:
+        self._browser = Browser(api, values.parse)
+        self._mounts = self._browser.get("sys/mounts")
+
+    def find(self, item: str) -> Found:
+        if item.startswith(POLICIES):
+            return self._policies(item)
+        mount = mount_of(self._mounts, item)
+        if not mount:
+            engines = [path for path, entry in self._mounts.items() if entry["type"] in _kv.ENGINES]
+            return {"absent": _similar(item, [path + "/".join(item.split("/")[path.count("/") :]) for path in engines])}
+        entry = self._mounts[mount]
+        if entry["type"] not in _kv.ENGINES:
+            return {"absent": f"{mount} is a {entry['type']} mount, and only KV mounts can be recovered"}
+        versioned, below = _kv.version(entry) == 2, item[len(mount) :]
+        secrets, deleted = {}, []
+        for path in self._browser.secrets(mount, versioned, below) if item.endswith("/") else [below]:
+            try:
+                secret = self._secret(mount, versioned, path)
+            except NotFound:
+                if item.endswith("/"):
+                    raise
+                break
+            if secret:
+                secrets[mount + path] = secret
+            else:
+                deleted.append(mount + path)
+        if below and not secrets:
+            return {"absent": "it was already deleted" if deleted else self._similar_secrets(mount, versioned, below)}
+        fields = {name: entry[name] for name in values.MOUNT_FIELDS if entry.get(name)}
+        settings = values.settings(self._browser.get(f"{mount}config")) if versioned else {}
+        return {"mount": {"path": mount, "entry": fields, "settings": settings}, "secrets": secrets, "deleted": deleted}
+
+    def _secret(self, mount: str, versioned: bool, path: str) -> SavedSecret | None:
+        """Return a secret, or None if its current version is deleted. An older version must not take that one's place."""
+        if not versioned:
+            return {"versions": {"": values.text(self._browser.get(mount + path))}, "settings": {}}
+        metadata = self._browser.get(f"{mount}metadata/{path}")
+        versions = {number: values.text(data) for number, data in self._browser.versions(mount, path, metadata)}
+        if metadata["current_version"] and str(metadata["current_version"]) not in versions:
+            return None
+        return {"versions": versions, "settings": values.settings(metadata)}
+
+    def _similar_secrets(self, mount: str, versioned: bool, path: str) -> str:
+        """Suggest names that differ in the first part of `path` that does not exist."""
+        folder, parts = "", path.split("/")
+        children = self._browser.children(mount, versioned, folder)
+        if versioned and parts[0] in ("data", "metadata") and f"{parts[0]}/" not in children and len(parts) > 1:
+            return f"did you mean {mount}{'/'.join(parts[1:])}?"
+        while len(parts) > 1 and f"{parts[0]}/" in children:
+            folder += f"{parts.pop(0)}/"
+            children = self._browser.children(mount, versioned, folder)
+        like = difflib.get_close_matches(parts[0], children)
+        return _question([mount + folder + name + ("/".join(parts[1:]) if name.endswith("/") else "") for name in like])
+
+    def _policies(self, item: str) -> Found:
+        stored, name = [name for name in self._browser.keys(POLICIES) if name != "root"], item[len(POLICIES) :]
+        names = [POLICIES + other for other in stored if (other.startswith(name) if item.endswith("/") else other == name)]
+        if not names:
+            return {"absent": _question([POLICIES + other for other in difflib.get_close_matches(name, stored)])}
+        return {"policies": {path: values.policy(self._browser.get(path)) for path in names}}
+
+
+def _similar(name: str, known: t.Sequence[str]) -> str:
+    return _question(difflib.get_close_matches(name, known, cutoff=0.75))
+
+
+def _question(names: t.Sequence[str]) -> str:
+    return f"did you mean {' or '.join(names)}?" if names else ""
+
+
+def extract(order: Order, found: dict[str, t.Any]) -> None:
+    """Add the `items` of `order.task` to `found`, encrypted with its `key`."""
+    with inside.restored(order, found) as server:
+        Browser(server.api).lift_rate_limits()
+        Browser(server.api).disable_audit()
+        extractor = Extractor(server.api)
+        found["result"] = transfer.encrypt(order.task["key"], {item: extractor.find(item) for item in order.task["items"]})
+
+
+def main() -> None:
+    inside.main(extract)

@@ -1,0 +1,93 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Requests to the running cluster, from several threads and across a change of the leader."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client, error_of
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._items import values
+
+CONNECTIONS = 8
+PATIENCE_S, PAUSE_S = 60.0, 0.25
+PASSING = (0, 307, 429, 502, 503, 504)  # 0 stands for no response.
+LOST_LEADERSHIP = ("leader", "active node", "not active", "context canceled", "read-only", "readonly")  # With the status 500.
+T = t.TypeVar("T")
+
+
+class Live:
+    """The running cluster. Requests raise ApiError, or Unreachable if it has had no leader for a minute."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster, self._local, self._lock = cluster, threading.local(), threading.Lock()
+
+    @property
+    def leader(self) -> Client:
+        with self._lock:
+            return self._cluster.leader()
+
+    def read(self, path: str, query: str = "") -> values.Fields | None:
+        """Return the data at `path`, or None if nothing is there."""
+        content = self._send("GET", _kv.quoted(path) + query, None)
+        return values.parse(content).get("data") or {} if content else None
+
+    def write(self, path: str, body: str | values.Fields) -> None:
+        """Write JSON text or fields. The request is repeated if its response is lost."""
+        self._send("PUT", _kv.quoted(path), (body if isinstance(body, str) else values.text(body)).encode())
+
+    def each(self, things: t.Sequence[T], work: t.Callable[[T], None], done: t.Callable[[int], None]) -> None:
+        """Call `work` for all things in parallel, and `done` with the number that are begun. The first error ends it."""
+        pending = enumerate(things)
+        errors: list[Exception] = []
+
+        def run() -> None:
+            try:
+                for number, thing in pending:
+                    if errors:
+                        break
+                    done(number)
+                    work(thing)
+            except Exception as exc:
+                errors.append(exc)
+            finally:
+                self._disconnect()
+
+        threads = [threading.Thread(target=run, daemon=True) for _thing in things[:CONNECTIONS]]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        if errors:
+            raise errors[0]
+
+    def _send(self, method: str, target: str, body: bytes | None) -> bytes:
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            status, content = 0, b""
+            with contextlib.suppress(Unreachable):
+                if not hasattr(self._local, "connection"):
+                    self._local.connection = BulkConnection(self.leader.url, self._cluster.settings)
+                status, content = self._local.connection.request(method, target, body)
+            if status in (200, 204):
+                return content
+            if status == 404 and method == "GET":
+                return b""
+            error = error_of(status, target, content)
+            passes = status in PASSING or _kv.is_upgrading(error) or (status == 500 and any(map(error.says, LOST_LEADERSHIP)))
+            if not passes or time.monotonic() >= deadline:
+                raise error if status else Unreachable(f"no leader answers the request for {target}")
+            self._disconnect()
+            time.sleep(PAUSE_S)
+
+    def _disconnect(self) -> None:
+        if connection := vars(self._local).pop("connection", None):
+            connection.close()

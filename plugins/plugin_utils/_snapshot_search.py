@@ -1,0 +1,135 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The search through the stored snapshots, from the newest backwards, for the items to recover."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import ARCHIVE_ONLY, FAILED, PASSED
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._items import transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import Found
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import as_saved
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs as inputs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
+
+ALTERNATIVE = "Restore it into a separate cluster with the same seal, and copy the secrets from there (see docs/recover-secrets.md)"
+
+
+class Snapshot(t.NamedTuple):
+    """A snapshot that was tried. If it could not be read, `error` says why. `older` names the earlier ones, newest first."""
+
+    file: str
+    made: int = 0
+    older: t.Sequence[str] = ()
+    items: t.Mapping[str, Found] = {}
+    error: str = ""
+    is_damaged: bool = False
+
+    def __str__(self) -> str:
+        return self.file + (time.strftime(" of %Y-%m-%d %H:%M:%S UTC", time.gmtime(self.made)) if self.made else "")
+
+
+Open = t.Callable[[str, t.Sequence[str]], Snapshot]  # Takes a snapshot's name, or "" for the first one, and the items to read.
+
+
+def search(open_snapshot: Open, items: t.Sequence[str], limit: int, warn: t.Callable[[str], None]) -> dict[str, Snapshot]:
+    """Return the newest snapshot that has each item. Raise RaftError if `limit` snapshots do not have them all.
+
+    An empty mount counts only if no snapshot has secrets in it, because it may have been mounted again after the loss.
+    """
+    chosen: dict[str, Snapshot] = {}
+    hints = dict.fromkeys(items, "")  # For the items that are still sought.
+    names, tried, obstacle = [""], [], ""
+    for name in names:
+        snapshot = open_snapshot(name, list(hints))
+        if not name:
+            names += snapshot.older[: limit - 1]
+            if untried := len(snapshot.older[limit - 1 :]):
+                obstacle = f"To try the {untried} older ones, raise holdfast_items_max_snapshots, or set holdfast_items_before"
+        if snapshot.is_damaged and len(names) > 1:
+            warn(f"{snapshot.file} was skipped: {snapshot.error}")
+            continue
+        if snapshot.error:
+            obstacle = f"{snapshot.file} cannot be opened: {snapshot.error}" if snapshot.file else snapshot.error
+            break
+        tried.append(snapshot)
+        for item, found in snapshot.items.items():
+            if "absent" in found:
+                hints[item] = hints[item] or found["absent"]
+            elif found.get("secrets") or found.get("policies"):
+                chosen[item] = snapshot
+                del hints[item]
+            else:
+                chosen.setdefault(item, snapshot)
+        if not hints:
+            return chosen
+    if not tried:
+        raise RaftError(obstacle or "all stored snapshots are damaged")
+    if lacking := [f"{item} ({hint})" if hint else item for item, hint in hints.items() if item not in chosen]:
+        place = f"{tried[0]} does not have" if len(tried) == 1 else f"none of {len(tried)} snapshots, back to {tried[-1]}, has"
+        raise RaftError(". ".join(filter(None, [f"{place} {', '.join(lacking)}", obstacle])))
+    if obstacle:
+        warn(f"no snapshot that was read has secrets in {', '.join(hints)}. {obstacle}")
+    return chosen
+
+
+@dataclasses.dataclass
+class Opener:
+    """An opener of snapshots in the drill's sandbox. `options` are named as those of raft_drill.
+
+    `keys` has the sets of keys to try, because the search may pass a rekey.
+    """
+
+    host: SandboxHost
+    options: Values
+    keys: list[Values]
+    before: int
+
+    def open(self, name: str, items: t.Sequence[str]) -> Snapshot:
+        options = {**self.options, "snapshot": name or self.options["snapshot"]}
+        path, selection = ("", None) if options["schedule"] else inputs.local_snapshot(options, self.before)
+        try:
+            with as_saved(path) if path else contextlib.nullcontext("") as file:
+                found = self._run(file, os.path.basename(path) or options["snapshot"], items)
+        except ArchiveError as exc:
+            found = {"verdict": FAILED, "file": os.path.basename(path), "reason": str(exc), "damaged": True}
+        snapshot = Snapshot(found["file"], found.get("made", 0), selection.older if selection else found.get("older", ()))
+        if found["verdict"] == PASSED:
+            return snapshot._replace(items=found["result"])
+        advice = f". {ALTERNATIVE}" if found["verdict"] == ARCHIVE_ONLY else ""
+        return snapshot._replace(error=found["reason"] + advice, is_damaged=found.get("damaged", False))
+
+    def _run(self, file: str, name: str, items: t.Sequence[str]) -> Values:
+        options, failures = self.options, []
+        for keys in list(self.keys):
+            key = transfer.new_key()
+            found = self.host.run(
+                file,
+                cluster=options["cluster_name"],
+                snapshot=name,
+                before=self.before,
+                timeout=options["timeout"],
+                running=options["cluster_id"],
+                schedule=dataclasses.asdict(Schedule.parse(options["schedule"])) if options["schedule"] else None,
+                seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
+                inside="_items.extract",
+                task={"items": items, "key": key},
+                **keys,
+            )
+            if found["verdict"] == PASSED:
+                self.keys.sort(key=keys.__ne__)  # The next snapshot probably has the same keys.
+                return {**found, "result": transfer.decrypt(key, found["result"])}
+            failures.append(found)
+            if found["verdict"] != FAILED or found.get("damaged") or found["version"]:  # Other keys cannot help.
+                return found
+        return failures[0]
