@@ -29,7 +29,7 @@ Body = t.Mapping[str, t.Any]
 class Api:
     """A client for one server. Every request raises Unreachable if there is no response, and ApiError for an error status.
 
-    `ca` holds the trusted certificates as PEM. Without it, the system's are used.
+    `ca` holds the trusted certificates as PEM. Without it, the system's are used. `parse` decodes the JSON of responses.
     """
 
     url: str
@@ -37,12 +37,13 @@ class Api:
     ca: str = ""
     tls_server_name: str = ""
     timeout: float = 60.0
+    parse: t.Callable[[bytes], t.Any] = json.loads
 
     def request(self, method: str, path: str, body: Body | None = None) -> Body:
         """Send a request and return the response's JSON body. A standby's redirect to the leader is followed once."""
         pieces: list[bytes] = []
         self._exchange(method, path, None if body is None else json.dumps(body), pieces.append, follows=True)
-        return _decoded(b"".join(pieces))
+        return _decoded(b"".join(pieces), self.parse)
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> None:
         """Pass the body of `GET path` to `write` piece by piece. The caller must check that it is complete."""
@@ -98,9 +99,9 @@ def _attempt(where: str, step: t.Callable[[], T]) -> T:
         raise Unreachable(f"the request to {where} failed: {getattr(exc, 'strerror', None) or exc}") from exc
 
 
-def _decoded(content: bytes) -> Body:
+def _decoded(content: bytes, parse: t.Callable[[bytes], t.Any] = json.loads) -> Body:
     try:
-        body = json.loads(content)
+        body = parse(content)
     except ValueError:
         return {}
     return body if isinstance(body, dict) else {}

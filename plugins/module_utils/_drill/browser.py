@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import http
-import json
 import time
 import typing as t
 
@@ -18,10 +17,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 
 
 class Browser:
-    """A reader with a root token. `parse` decodes the responses. Its errors name the path that cannot be read."""
+    """A reader with a root token. Its errors name the path that cannot be read."""
 
-    def __init__(self, api: Api, parse: t.Callable[[bytes], t.Any] = json.loads) -> None:
-        self._api, self._parse = api, parse
+    def __init__(self, api: Api) -> None:
+        self._api = api
 
     def lift_rate_limits(self) -> None:
         """Remove the original's rate limits, which would only slow the reading down."""
@@ -71,10 +70,9 @@ class Browser:
             return []
 
     def get(self, path: str, query: str = "") -> Body:
-        pieces: list[bytes] = []
+        target = _kv.quoted(path) + query
         try:
-            _kv.retry(lambda: self._api.download(_kv.quoted(path) + query, pieces.append), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
+            return _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]).get("data") or {}
         except ApiError as exc:
             reason = "; ".join(exc.errors) or "no reason given"
             raise type(exc)(f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors) from None
-        return self._parse(b"".join(pieces) or b"{}").get("data") or {}

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import difflib
 import typing as t
 
@@ -49,7 +50,7 @@ class Extractor:
     """A reader of items from a server, with a root token."""
 
     def __init__(self, api: Api) -> None:
-        self._browser = Browser(api, values.parse)
+        self._browser = Browser(dataclasses.replace(api, parse=values.parse))
         self._mounts = self._browser.get("sys/mounts")
 
     def find(self, item: str) -> Found:

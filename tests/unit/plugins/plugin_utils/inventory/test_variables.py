@@ -22,7 +22,7 @@ HANDED_ON = {"holdfast_result_drill", "holdfast_result_leader", "holdfast_result
 OWN = {*HANDED_ON, "holdfast_retired", "holdfast_node", "holdfast_pki", "holdfast_state_dir"}
 
 PLAYBOOKS = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
-SOURCES = PLAYBOOKS + "".join(path.read_text() for path in (ROOT / "plugins" / "plugin_utils").rglob("*.py"))
+SOURCES = PLAYBOOKS + "".join(path.read_text() for kind in ("action", "plugin_utils") for path in (ROOT / "plugins" / kind).rglob("*.py"))
 
 
 @pytest.mark.parametrize(
