@@ -68,7 +68,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         wanted = Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
         overwrite, journal = variables.flag("holdfast_items_overwrite"), Journal(variables.value("holdfast_plan")["home"], wanted)
         read_table(live.leader)  # A wrong token fails here, before the long search.
-        chosen = self._search(list(wanted.targets), parse_time(variables.text("holdfast_items_before")) or journal.before)
+        before = parse_time(variables.text("holdfast_items_before"))
+        if journal.before and not before:
+            self._display.display(f"Snapshots after that of an interrupted run are not searched. To start again, delete {journal.path}")
+        chosen = self._search(list(wanted.targets), before or journal.before)
         recovery = Recovery(live, wanted, overwrite, self._report)
         recovery.compare({item: snapshot.items[item] for item, snapshot in chosen.items()}, journal.unfinished)
         lines = ["This continues an interrupted run"] if journal.before else []

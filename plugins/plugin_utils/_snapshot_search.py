@@ -54,8 +54,8 @@ def search(open_snapshot: Open, items: t.Sequence[str], limit: int, warn: t.Call
         snapshot = open_snapshot(name, list(hints))
         if not name:
             names += snapshot.older[: limit - 1]
-            if untried := len(snapshot.older[limit - 1 :]):
-                obstacle = f"To try the {untried} older ones, raise holdfast_items_max_snapshots, or set holdfast_items_before"
+            if snapshot.older[limit - 1 :]:
+                obstacle = "To try older snapshots, raise holdfast_items_max_snapshots, or set holdfast_items_before"
         if snapshot.is_damaged and len(names) > 1:
             warn(f"{snapshot.file} was skipped: {snapshot.error}")
             continue

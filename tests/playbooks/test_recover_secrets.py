@@ -12,6 +12,9 @@ from manual import LIVE_GATE
 from scheduled import ScheduledJob, needs_rclone
 from single_server import HOLDFAST, Api, SingleServer, kms_seal
 
+from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
+from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
+
 pytestmark = [pytest.mark.slow, needs_bwrap, needs_rclone]
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]
 POLICY = 'path "one/*" { capabilities = ["read"] }'
@@ -82,3 +85,13 @@ def test_without_the_key_service_the_alternative_is_named(tmp_path: pathlib.Path
         assert "equal: one/a" in RecoverSecrets(cloud, tmp_path, **given).finish()
     with SingleServer(HOLDFAST, tmp_path / "server") as server:
         assert "Restore it into a separate cluster" in RecoverSecrets(server, tmp_path, **given).finish(fails=True)
+
+
+@pytest.mark.gate
+def test_an_interrupted_run_whose_snapshot_is_gone_names_its_record(tmp_path: pathlib.Path) -> None:
+    given = {"holdfast_snapshot_dir": tmp_path / "saved"}
+    with SingleServer(HOLDFAST, tmp_path / "server") as server:
+        server.play("snapshot", **given)
+        Journal(str(server.home), Wanted.parse("one/a")).begin(int(time.time()) - 3600, ["one/a"])
+        output = RecoverSecrets(server, tmp_path, holdfast_items="one/a", **given).finish(fails=True)
+        assert f"delete {next(server.home.glob('recovery-*'))}" in output

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import difflib
 import typing as t
@@ -101,6 +102,8 @@ class Extractor:
         while len(parts) > 1 and f"{parts[0]}/" in children:
             folder += f"{parts.pop(0)}/"
             children = self._browser.children(mount, versioned, folder)
+        if parts == ["*"]:
+            return _question([mount + folder])
         like = difflib.get_close_matches(parts[0], children)
         return _question([mount + folder + name + ("/".join(parts[1:]) if name.endswith("/") else "") for name in like])
 
@@ -109,7 +112,11 @@ class Extractor:
         names = [POLICIES + other for other in stored if (other.startswith(name) if item.endswith("/") else other == name)]
         if not names:
             return {"absent": _question([POLICIES + other for other in difflib.get_close_matches(name, stored)])}
-        return {"policies": {path: values.policy(self._browser.get(path)) for path in names}}
+        policies = {}
+        for path in names:
+            with contextlib.suppress(NotFound):  # OpenBao still lists a policy that has expired.
+                policies[path] = values.policy(self._browser.get(path))
+        return {"policies": policies} if policies else {"absent": "it has expired"}
 
 
 def _similar(name: str, known: t.Sequence[str]) -> str:

@@ -25,20 +25,20 @@ class Journal:
 
     def __init__(self, home: str, wanted: Wanted) -> None:
         digest = hashlib.sha256(json.dumps(sorted(wanted.targets.items())).encode()).hexdigest()
-        self._path = pathlib.Path(home, f"recovery-{digest[:12]}.json")
+        self.path = pathlib.Path(home, f"recovery-{digest[:12]}.json")
         self.before = 0
         self.unfinished: t.AbstractSet[str] = frozenset()
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-            stored = json.loads(self._path.read_text(encoding="utf-8"))
+            stored = json.loads(self.path.read_text(encoding="utf-8"))
             self.before, self.unfinished = int(stored["before"]), frozenset(stored["unfinished"])
 
     def begin(self, before: int, unfinished: t.Iterable[str]) -> None:
         """Write the record, or raise OSError."""
-        draft = self._path.with_suffix(".new")
+        draft = self.path.with_suffix(".new")
         with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
             json.dump({"before": before, "unfinished": list(unfinished)}, file)
-        draft.replace(self._path)
+        draft.replace(self.path)
 
     def end(self) -> None:
-        if self._path.exists():
-            self._path.unlink()
+        if self.path.exists():
+            self.path.unlink()

@@ -26,6 +26,8 @@ class Wanted:
     @classmethod
     def parse(cls, given: object, to: str = "") -> Wanted:
         """Read holdfast_items, which is a list or text with commas, and holdfast_items_to. Raise RaftError if they are invalid."""
+        if isinstance(given, str) and given.lstrip().startswith("["):
+            raise RaftError("holdfast_items is text, because -e NAME=VALUE takes no list. Separate the items with commas, without brackets")
         listed = [part.strip() for part in re.split(r"[,\n]", given) if part.strip()] if isinstance(given, str) else given
         if not listed or not isinstance(listed, list):
             raise RaftError(f"holdfast_items must list what to recover, such as {EXAMPLES}")

@@ -7,10 +7,11 @@
 from __future__ import annotations
 
 import abc
+import contextlib
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden
 from ansible_collections.holdfast.raft.plugins.module_utils._items import values
 from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import SavedMount, SavedSecret
 from ansible_collections.holdfast.raft.plugins.module_utils._items.live import Live
@@ -197,6 +198,8 @@ class Mount(Object):
     def compare(self, live: Live, resumes: bool) -> None:
         if self._actual is None:
             return
+        with contextlib.suppress(Forbidden):  # In the table for a limited token, Vault fills in the TTLs that are not set.
+            self._actual = live.read(self._path) or self._actual
         versioned = _kv.version(self._actual) == 2
         seen = values.settings(live.read(f"{self.name}config") or {}) if versioned else {}
         self._settings = values.changes(seen, self._settings) if versioned else {}
@@ -217,7 +220,18 @@ class Mount(Object):
 
     def write(self, live: Live, overwrite: bool) -> None:
         for path, body in self._requests().items():
-            live.write(path, body)
+            try:
+                live.write(path, body)
+            except ApiError as exc:
+                if not (exc.says("already in use") and self._is_mounted(live)):
+                    raise
+
+    def _is_mounted(self, live: Live) -> bool:
+        """Return whether the cluster has this very mount, as it does after a request whose response was lost."""
+        now = live.read(self._path)
+        if not now or now["type"] not in _kv.ENGINES:
+            return False
+        return _fixed(now) == _fixed(self._entry) and not values.changes(_tunable(now), _tunable(self._entry))
 
 
 def _tunable(entry: t.Mapping[str, t.Any]) -> Fields:

@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import read_table
+from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import read_table, sees_all
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import Found
 from ansible_collections.holdfast.raft.plugins.module_utils._items.live import Live
@@ -46,6 +46,8 @@ class Recovery:
         for item, contents in found.items():
             self.objects[item] = [one for one in self._place(item, contents, table, unfinished) if placed.setdefault(one.name, one) is one]
         absent = tuple(one.name for one in placed.values() if isinstance(one, Mount) and one.name not in table)
+        if absent and not sees_all(self._live.leader):
+            absent = ()  # The mount may only be hidden from this token. Reading its secrets then raises Forbidden.
         present = [one for one in placed.values() if not one.name.startswith(absent)]
         self._each("Comparing", present, lambda one: one.compare(self._live, one.name in unfinished))
 

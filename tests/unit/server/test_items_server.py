@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import time
 
 import pytest
 from manual import PRODUCTS, blocks
@@ -172,12 +173,29 @@ def test_a_secret_that_was_written_again_with_its_first_value_is_not_completed(s
     assert history(server) == ["value-1"]
 
 
-def test_a_repeated_request_is_no_conflict(server):
-    class Repeating(Live):
-        def write(self, path, body):
-            super().write(path, body)
-            super().write(path, body)
+class Repeating(Live):
+    """A cluster that loses the first response to each write."""
 
+    def write(self, path, body):
+        super().write(path, body)
+        super().write(path, body)
+
+
+def test_a_repeated_request_for_a_mount_is_no_error(server):
+    run = Run(server, "secret/")
+    server.call("sys/mounts/secret", "DELETE")
+    assert run(live=Repeating) == ["missing: secret/ (recovered)", "missing: secret/team/db (recovered)"]
+
+
+def test_nothing_is_written_to_another_mount_that_appears_during_the_run(server):
+    run = Run(server, "secret/")
+    server.call("sys/mounts/secret", "DELETE")
+    with pytest.raises(RaftError, match="already in use"):
+        run(meanwhile=lambda: server.call("sys/mounts/secret", type="kv"))
+    assert not server.read("secret/config")
+
+
+def test_a_repeated_request_is_no_conflict(server):
     run = Run(server, ["secret/team/db", POLICY])
     server.call("secret/metadata/team/db", "DELETE")
     server.call(POLICY, "DELETE")
@@ -205,13 +223,39 @@ def test_the_manuals_policy_is_enough_and_a_missing_permission_stops_all_writes(
     assert folder(token=token) == ["missing: secret/team/db (recovered)"]
 
 
+def test_a_mount_that_is_hidden_from_the_token_is_not_reported_as_missing(server, monkeypatch):
+    monkeypatch.setattr(Recovery, "check_permissions", lambda _self: None)  # With --check, it only warns.
+    token = server.call("auth/token/create", policies=["default"])["auth"]["client_token"]
+    with pytest.raises(Forbidden, match="plain/a"):
+        Run(server, "plain/a")(token=token)
+
+
+def test_a_limited_token_recovers_a_mount(server):
+    paths = ("sys/mounts/secret", "sys/mounts/secret/tune", "secret/*")
+    server.call(POLICY, policy="\n".join(f'path "{path}" {{ capabilities = ["read", "create", "update"] }}' for path in paths))
+    token, run = server.call("auth/token/create", policies=["deploy"])["auth"]["client_token"], Run(server, "secret/")
+    server.call("sys/mounts/secret", "DELETE")
+    assert run(token=token) == ["missing: secret/ (recovered)", "missing: secret/team/db (recovered)"]
+    assert run(token=token) == ["equal: secret/", "equal: secret/team/db"]
+
+
 def test_similar_names_are_suggested(server):
     meant = {
         **dict.fromkeys(
             ["secret/team/dbb", "secret/taem/db", "secrets/team/db", "secret/data/team/db", "secret/team/db/"], "secret/team/db"
         ),
         "secret/team": "secret/team/",
+        "secret/team/*": "secret/team/",
         "secret": "secret/",
         "sys/policies/acl/deplyo": POLICY,
     }
     assert Run(server, list(meant)).found == {name: {"absent": f"did you mean {right}?"} for name, right in meant.items()}
+
+
+def test_a_policy_that_has_expired_does_not_stop_the_others(server):
+    server.request("PUT", "sys/policies/acl/brief", {"policy": "# brief", "ttl": "1s"})
+    stored = server.read("sys/policies/acl/brief")  # Only OpenBao's policies expire.
+    lasts = bool(stored) and not stored.get("expiration")
+    time.sleep(1.1 if stored and not lasts else 0)
+    found = Run(server, "sys/policies/acl/").found["sys/policies/acl/"]["policies"]
+    assert (POLICY in found, "sys/policies/acl/brief" in found) == (True, lasts)

@@ -38,6 +38,7 @@ def test_targets(items, to, targets):
     [
         (None, "", "must list"),
         ({"a": 1}, "", "must list"),
+        ('["a/b"]', "", "without brackets"),
         ([None], "", "takes paths"),
         ("a/b", "a/../sys/mounts/x", "takes paths"),
         ("auth/userpass/", "", "only KV"),
