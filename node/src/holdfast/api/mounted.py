@@ -11,15 +11,23 @@ from holdfast.core.mounts.table import Mount
 from holdfast.core.pipeline.mount_request import to_mount_request
 from holdfast.core.request import Request
 from holdfast.core.router import SMALL_BODY_BYTES, Handler, Route
+from holdfast.engines.key_engine import KeyEngine
+from holdfast.engines.registry import ENGINES
+from holdfast.framework.caller import Caller
+from holdfast.framework.routes import Routes
 from holdfast.logical.path_spec import MAX_JWT_CHARS
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.storage.space_freeing import frees_space
 
 _LOGIN_BYTES = MAX_JWT_CHARS + SMALL_BODY_BYTES
+_PUBLIC = Routes(
+    *(row for kind in ENGINES.values() if issubclass(kind, KeyEngine) for row in kind.routes.rows if row.public)
+)
+_PUBLIC_SEGMENTS = max(row.path.count("/") for row in _PUBLIC.rows) + 1
 
 
 async def _read(core: HoldfastCore, request: Request) -> Response | None:
-    if request.client is None:  # A login, such as the OIDC callback.
+    if request.client is None:  # A login, such as the OIDC callback, or a public path.
         return await _write(core, request)
     mount = request.mount
     if mount is None or mount.engine is None:
@@ -47,6 +55,9 @@ async def _write(core: HoldfastCore, request: Request) -> Response | None:
         if client is None and isinstance(mount.engine, AuthMethod) and isinstance(asked, AuthRequest):
             request.login = await state.logins.login(mount, mount.engine, asked)
             return request.login
+        if mount.engine.needs_sender and client is not None:
+            profile = await state.identities.profile(client.entry.entity_id) if client.entry.entity_id else None
+            asked.sender = Caller(client.entry.display_name, profile.values if profile else None, request.gone)
         return await mount.engine.handle(asked)
     finally:
         state.mounts.running.end(writer)
@@ -67,7 +78,15 @@ def _standby_readable(core: HoldfastCore, request: Request) -> bool:
     if request.operation is Operation.LIST and (route := mounts.locate(request.path)[1]) and route.leader_lists:
         return False
     mount = mounts.match(request.path)
+    if mount is not None and mount.engine is not None and request.path[mount.start :] in mount.engine.leader_paths:
+        return False
     return mount is None or not mount.entry.local
+
+
+def _maybe_public(path: str) -> bool:
+    """Return whether a path ends like a public path of some engine. A standby may not know its mount yet."""
+    parts = path.rsplit("/", _PUBLIC_SEGMENTS)
+    return any(_PUBLIC.find("/".join(parts[first:]))[0] for first in range(1, len(parts)))
 
 
 def _is_login(core: HoldfastCore, request: Request) -> bool:
@@ -95,5 +114,8 @@ ROUTES = (
     replace(_route("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=_LOGIN_BYTES),
 )
 MOUNTS = replace(
-    _route("*path", "A path of a mounted secrets engine."), commits=True, standby_readable=_standby_readable
+    _route("*path", "A path of a mounted secrets engine."),
+    commits=True,
+    standby_readable=_standby_readable,
+    maybe_public=_maybe_public,
 )

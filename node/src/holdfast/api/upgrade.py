@@ -33,7 +33,7 @@ def _endpoints(routes: Sequence[Route], state: UnsealedState, before: int, after
     ]
     for mount in state.mounts.all():
         rows = mount.engine.routes.rows if mount.engine else ()
-        specs += ((mount.entry.prefix, mount.entry.type, row) for row in rows if not row.login)
+        specs += ((mount.entry.prefix, mount.entry.type, row) for row in rows if not (row.login or row.public))
     for prefix, kind, spec in specs:
         for operation in spec.handlers:
             since = first_format(kind, spec.path, operation)

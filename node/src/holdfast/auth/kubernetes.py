@@ -15,12 +15,12 @@ from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import signatures
-from holdfast.auth.records import Record
 from holdfast.auth.role_method import SETTINGS, RoleMethod, shared_routes
-from holdfast.auth.schema import Field, Schema
 from holdfast.auth.signatures import ALGORITHMS, InvalidToken
 from holdfast.auth.types import AuthRequest, LoginResponse
+from holdfast.framework.records import Record
 from holdfast.framework.routes import UPDATE, MountRoute, Routes
+from holdfast.framework.schema import Field, Schema
 from holdfast.logical import fields, globs
 from holdfast.logical.path_spec import MAX_JWT_CHARS, MAX_PEM_CHARS, Parameter
 from holdfast.logical.response import ApiError, Response

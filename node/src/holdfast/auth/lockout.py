@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from holdfast.auth.records import SECOND, Record, nanoseconds, seconds
+from holdfast.framework.records import SECOND, Record, nanoseconds, seconds
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 

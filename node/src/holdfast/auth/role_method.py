@@ -7,13 +7,13 @@ from collections.abc import Mapping
 from typing import Any, ClassVar
 
 from holdfast.auth import networks
-from holdfast.auth.records import Record, encode, load
-from holdfast.auth.schema import Schema
 from holdfast.auth.settings import TokenSettings
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.types import AuthMethod, AuthRequest, TokenLifetime
 from holdfast.framework.pagination import PAGE, list_page
+from holdfast.framework.records import Record, encode, load
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute
+from holdfast.framework.schema import Schema
 from holdfast.framework.view import repeated
 from holdfast.logical.path_spec import Grants
 from holdfast.logical.response import ApiError, Response, denied

@@ -12,8 +12,8 @@ from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import networks
-from holdfast.auth.records import Record, given, nanoseconds, seconds, texts
 from holdfast.auth.types import Authentication, TokenLifetime
+from holdfast.framework.records import Record, given, nanoseconds, seconds, texts
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError

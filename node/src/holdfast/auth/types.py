@@ -7,10 +7,10 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapp
 from dataclasses import dataclass, field
 from typing import ClassVar
 
-from holdfast.auth.records import load
 from holdfast.auth.token.entry import Client, TokenEntry
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.backend import BackendType
+from holdfast.framework.records import load
 from holdfast.framework.routes import MountRequest
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import Version

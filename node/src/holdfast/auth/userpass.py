@@ -12,7 +12,6 @@ from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import networks, passwords
-from holdfast.auth.records import Record, encode, load, texts
 from holdfast.auth.settings import TokenSettings, policy_names
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.types import (
@@ -25,6 +24,7 @@ from holdfast.auth.types import (
 )
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.framework.pagination import PAGE, list_page
+from holdfast.framework.records import Record, encode, load, texts
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields

@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum
 
-from holdfast.auth.records import Record
 from holdfast.convert.move import Move
 from holdfast.convert.products import OPENBAO, VAULT, Product
+from holdfast.framework.records import Record
 
 
 class Outcome(Enum):

@@ -8,7 +8,7 @@ import re
 from datetime import UTC, datetime
 from typing import Any
 
-from holdfast.auth.records import SECOND
+from holdfast.framework.records import SECOND
 from holdfast.logical import numbers
 
 NEVER = "0001-01-01T00:00:00Z"

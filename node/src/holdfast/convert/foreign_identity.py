@@ -7,8 +7,8 @@ import hashlib
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from holdfast.auth.records import SECOND
 from holdfast.convert.encoding import decompressed, parse_time, time_text
+from holdfast.framework.records import SECOND
 from holdfast.identity.records import INTERNAL, Alias, Entity, Group
 from holdfast.protobuf import Message, number, part
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 import hashlib
 
-from holdfast.auth.records import SECOND, Record
 from holdfast.auth.token.entry import ROOT_TOKEN_PATH, TokenEntry, random_text
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, link, salted_id
 from holdfast.convert.encoding import NEVER, unix_time
+from holdfast.framework.records import SECOND, Record
 from holdfast.logical import fields, numbers
 
 LEASES, LEASE_INDEX = "sys/expire/id/", "sys/expire/token/"

@@ -21,13 +21,13 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-from holdfast.auth.records import SECOND
 from holdfast.convert import differences
 from holdfast.convert.encoding import NEVER, parse_time, time_text
 from holdfast.convert.move import Move
 from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.engines.kv2_model import Config, Metadata, Version
+from holdfast.framework.records import SECOND
 from holdfast.protobuf import Message, number, part
 
 BACKEND_UUID = "backend_aware_uuid"  # The field of a mount entry that names the folder of its version 2 data.

@@ -13,7 +13,6 @@ from collections.abc import Collection, Mapping
 from holdfast.auth import networks, userpass
 from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.approle.store import ROLES, SALT, Role, accessor_key, role_id_key
-from holdfast.auth.records import Record
 from holdfast.auth.token import roles as token_roles
 from holdfast.auth.token.records import ROLE_PREFIX
 from holdfast.convert import differences, templates
@@ -22,6 +21,7 @@ from holdfast.convert.move import Move
 from holdfast.convert.products import VAULT
 from holdfast.core.login import lockout
 from holdfast.core.mounts.entry import MountEntry
+from holdfast.framework.records import Record
 from holdfast.logical import globs
 from holdfast.storage.types import ABSENT
 

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from holdfast.auth import kubernetes, signatures
 from holdfast.auth.jwt import schemas as jwt
-from holdfast.auth.records import Record
 from holdfast.auth.role_method import CONFIG, ROLES, SETTINGS
 from holdfast.convert import differences, logins
 from holdfast.convert.differences import Difference
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import MountEntry
+from holdfast.framework.records import Record
 from holdfast.logical.numbers import Number
 from holdfast.logical.response import ApiError
 

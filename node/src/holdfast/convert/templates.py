@@ -17,7 +17,6 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 
-from holdfast.auth.records import Record
 from holdfast.convert.differences import TEMPLATE_VALUES
 from holdfast.convert.move import Move
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
@@ -25,6 +24,7 @@ from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.core.policy.acl import Rule
 from holdfast.core.policy.store import ALLOWS_SLASHES
+from holdfast.framework.records import Record
 from holdfast.identity.profile import Profile
 
 _SLASHES, _WILDCARDS = "AllowSlashesInIdentityTemplates", "AllowWildcardsInIdentityTemplates"

@@ -11,7 +11,6 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from holdfast.auth.records import Record
 from holdfast.auth.token import records
 from holdfast.auth.token.entry import WRAPPING, TokenEntry
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, PARENT_PREFIX, SALT_KEY, salted_id
@@ -20,6 +19,7 @@ from holdfast.convert import differences, foreign_tokens
 from holdfast.convert.foreign_tokens import LEASE_INDEX, LEASES
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import AUTH_PATH
+from holdfast.framework.records import Record
 from holdfast.logical import numbers
 from holdfast.logical.response import Response
 

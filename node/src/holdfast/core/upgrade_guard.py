@@ -21,7 +21,7 @@ SAFEGUARDS_FORMAT: Final = (
 ROLES_AND_MOVES_FORMAT: Final = 4  # The first format with token roles, moves of mounts and upgrades of KV mounts.
 IDENTITY_FORMAT: Final = 4  # The first format with entities, groups, and JWT, OIDC and Kubernetes logins.
 TEMPLATE_SLASHES_FORMAT: Final = 5  # The first format with policies that allow slashes in identity templates.
-# For each format, a marker that is stored with its auth methods or policies. A snapshot reveals keys but not values.
+# For each format, a marker that is stored with its mounts or policies. A snapshot reveals keys but not values.
 FORMAT_MARKER_KEY = "core/format"
 FORMAT_MARKERS = {
     SAFEGUARDS_FORMAT: FORMAT_MARKER_KEY,

@@ -11,13 +11,13 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from holdfast.auth.records import SECOND
 from holdfast.auth.token.entry import WRAPPING, Client, TokenEntry, random_text
 from holdfast.auth.token.store import TokenStore
 from holdfast.barrier.barrier import Barrier
 from holdfast.core.field_limits import exceeds
 from holdfast.core.mounts.table import MountTable
 from holdfast.core.request import Request
+from holdfast.framework.records import SECOND
 from holdfast.logical import fields, numbers
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage.space_freeing import frees_space

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv import Kv
+from holdfast.engines.pki.paths import Pki
 from holdfast.framework.backend import BackendType
 
 ENGINES: dict[str, type[BackendType]] = {
@@ -12,4 +13,5 @@ ENGINES: dict[str, type[BackendType]] = {
     "kv-v1": Kv,
     "kv-v2": Kv,
     "cubbyhole": Cubbyhole,
+    "pki": Pki,
 }

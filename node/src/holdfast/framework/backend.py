@@ -18,6 +18,9 @@ class BackendType:
     - `kind`: the type name that is stored in the mount table.
     - `mountable`: whether clients may mount it.
     - `since`: the data format that the cluster must have reached before it can be mounted.
+    - `commits`: whether each write commits or runs a read barrier. Otherwise the core runs the barrier first.
+    - `needs_sender`: whether the handlers of writes get the caller's identity.
+    - `leader_paths`: the paths that a standby leaves to the leader, even for a read.
     - `limits`: the mount's lease TTLs, which the core keeps up to date.
     """
 
@@ -25,6 +28,9 @@ class BackendType:
     routes: ClassVar[Routes]
     mountable: ClassVar[bool] = True
     since: ClassVar[int] = 2
+    commits: ClassVar[bool] = True
+    needs_sender: ClassVar[bool] = False
+    leader_paths: ClassVar[frozenset[str]] = frozenset()
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         self._view = view

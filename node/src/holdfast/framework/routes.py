@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from holdfast.framework.caller import Caller
 from holdfast.logical.path_spec import PathSpec
 from holdfast.logical.response import Operation, Response, denied
 
@@ -25,6 +26,7 @@ class MountRequest:
     - `owner`: an ID of the caller's token, for engines that keep data per token. It is never the token itself.
     - `route`, `params`: the matching route and its path parameters.
     - `exists`: whether the target existed at the policy check, or None if the check did not depend on that.
+    - `sender`: the caller's identity, if the backend's type has `needs_sender`.
     """
 
     operation: Operation
@@ -34,6 +36,7 @@ class MountRequest:
     route: MountRoute | None
     params: Mapping[str, str]
     exists: bool | None = field(default=None, kw_only=True)
+    sender: Caller = field(default=Caller(), kw_only=True)
 
     def check_exists(self, exists: bool) -> None:
         """Raise ApiError 403 if a concurrent request has turned an authorised create into an update, or the reverse.
@@ -57,11 +60,15 @@ class MountRoute(PathSpec[Handler]):
       "update".
     - `login`: whether this is an auth method's path that needs no token.
     - `leader_lists`: whether a standby forwards a list to the leader.
+    - `public`: whether this is a path of a secrets engine that anyone may read.
+    - `stateless`: returns whether a write with these path parameters stores nothing, so that a standby can serve it.
     """
 
     exists: Exists | None = None
     login: bool = False
     leader_lists: bool = False
+    public: bool = False
+    stateless: Callable[[Any, Mapping[str, str]], Awaitable[bool]] | None = None
 
     def caseless_segment(self) -> int | None:
         """Return the position of the segment in this route's path that ignores case, such as a role name, or None."""

@@ -12,7 +12,6 @@ import pytest
 
 from holdfast.auth.approle import roles
 from holdfast.auth.approle.store import SALT, Role, accessor_key
-from holdfast.auth.records import SECOND
 from holdfast.auth.token import records
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.convert import differences, foreign_tokens
@@ -21,6 +20,7 @@ from holdfast.convert.report import Report
 from holdfast.core.policy.store import Policy
 from holdfast.core.upgrade_guard import FORMAT_MARKERS
 from holdfast.engines.kv2_model import Config
+from holdfast.framework.records import SECOND
 from holdfast.protobuf import number
 from holdfast.storage.types import ABSENT
 from tests.unit.convert.snapshots import Snapshot

@@ -13,7 +13,6 @@ from typing import Any
 from holdfast.auth import networks, settings
 from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.approle.store import ROLES, AppRoleStore, Role, SecretId
-from holdfast.auth.records import Record, seconds, texts
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.token.expiry import WallClock
 from holdfast.auth.types import (
@@ -26,6 +25,7 @@ from holdfast.auth.types import (
     invalid_credentials,
 )
 from holdfast.framework.pagination import PAGE, list_page, listing, page_bounds
+from holdfast.framework.records import Record, seconds, texts
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, Exists, Handler, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from holdfast.auth import networks
-from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.auth.settings import TokenSettings
+from holdfast.framework.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError

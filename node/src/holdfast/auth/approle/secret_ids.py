@@ -12,7 +12,7 @@ from typing import Any
 
 from holdfast.auth import networks
 from holdfast.auth.approle import roles
-from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
+from holdfast.framework.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.logical import fields, numbers
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError

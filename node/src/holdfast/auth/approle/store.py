@@ -16,10 +16,10 @@ from dataclasses import dataclass, field
 
 from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.approle.accessors import AccessorIndex
-from holdfast.auth.records import Record, encode, load
 from holdfast.auth.types import Commit
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.framework.records import Record, encode, load
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError

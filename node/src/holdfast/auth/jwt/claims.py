@@ -10,8 +10,8 @@ import math
 import re
 from typing import Any, NamedTuple
 
-from holdfast.auth.records import Record, seconds
 from holdfast.auth.signatures import InvalidToken
+from holdfast.framework.records import Record, seconds
 from holdfast.logical import globs
 from holdfast.logical.numbers import Number
 

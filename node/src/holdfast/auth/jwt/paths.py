@@ -14,10 +14,10 @@ from typing import Any
 
 from holdfast.auth.jwt import claims, pending, schemas
 from holdfast.auth.jwt.provider import Provider, reason
-from holdfast.auth.records import Record, seconds
 from holdfast.auth.role_method import SETTINGS, RoleMethod, shared_routes
 from holdfast.auth.signatures import ALGORITHMS, InvalidToken, pem_warnings
 from holdfast.auth.types import AuthRequest, LoginResponse, invalid_credentials
+from holdfast.framework.records import Record, seconds
 from holdfast.framework.routes import READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View
 from holdfast.logical import fields

@@ -12,8 +12,8 @@ from typing import Any
 from urllib.parse import quote_plus, urlencode
 
 from holdfast.auth import signatures
-from holdfast.auth.records import Record
 from holdfast.auth.signatures import ALGORITHMS, InvalidToken, PublicKey, UnknownKey
+from holdfast.framework.records import Record
 from holdfast.remote.client import RemoteError
 from holdfast.remote.service import Service, as_object, is_url
 from holdfast.telemetry.redact import MASK

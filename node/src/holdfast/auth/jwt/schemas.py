@@ -3,9 +3,9 @@
 
 from __future__ import annotations
 
-from holdfast.auth.records import Record
-from holdfast.auth.schema import Field, Schema
 from holdfast.auth.signatures import ALGORITHMS
+from holdfast.framework.records import Record
+from holdfast.framework.schema import Field, Schema
 from holdfast.logical.numbers import Number
 from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
 from holdfast.logical.response import ApiError

@@ -7,7 +7,6 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from holdfast.auth.records import Record, encode, load
 from holdfast.auth.token import roles
 from holdfast.auth.token.entry import ROOT_TOKEN_PATH, WRAPPING, Client, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
@@ -15,6 +14,7 @@ from holdfast.auth.types import AuthRequest, TokenLifetime
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.framework.backend import BackendType
 from holdfast.framework.pagination import PAGE, list_page, listing, page_bounds
+from holdfast.framework.records import Record, encode, load
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.identity.store import IdentityStore

@@ -12,10 +12,10 @@ from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import networks, settings
-from holdfast.auth.records import Record, given, nanoseconds, seconds, texts
 from holdfast.auth.settings import policy_names
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.framework.records import Record, given, nanoseconds, seconds, texts
 from holdfast.logical import fields, globs
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError

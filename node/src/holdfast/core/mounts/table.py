@@ -331,15 +331,16 @@ class MountTable:
                 await self._barrier.transaction({}, {UNMOUNTED_PREFIX + other.uuid: other.to_bytes()}, (other.key,))
 
     async def _mark_format(self, entry: MountEntry) -> dict[str, Version]:
-        """Before an auth method's `entry` is stored, store the marker that says auth methods are in use.
+        """Before `entry` is stored, store the marker of the data format that its type needs.
 
-        Return the transaction precondition that the marker is unchanged, or none for a secrets engine. The marker needs
+        Return the transaction precondition that the marker is unchanged, or none if there is no marker. The marker needs
         its own transaction, because a database does not return the entry's version from a transaction that writes two
         keys.
         """
-        if entry.table != "auth":
+        if entry.table == "auth":
+            since = max(SAFEGUARDS_FORMAT, AUTH.get(entry.type, BackendType).since)
+        elif (since := ENGINES.get(entry.type, BackendType).since) not in FORMAT_MARKERS:
             return {}
-        since = max(SAFEGUARDS_FORMAT, AUTH.get(entry.type, BackendType).since)
         version = await self._barrier.version(FORMAT_MARKERS[since])
         if version == ABSENT:
             version = await self._barrier.transaction({}, {FORMAT_MARKERS[since]: b"%d" % since})

@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any
 
 from holdfast.auth.token.entry import Client
+from holdfast.barrier.keyring import BarrierError
 from holdfast.core import field_limits
 from holdfast.core.core import HoldfastCore
 from holdfast.core.lifecycle.unsealed import UnsealedState
@@ -102,7 +103,12 @@ class Pipeline:
             state = await self.core.ready()
             request.auth_requirement = route.token if route.open is None else self._requirement(route, request)
             if request.auth_requirement is not AuthRequirement.NONE:
-                request.client = await self._look_up_token(state, request)
+                try:
+                    request.client = await self._look_up_token(state, request)
+                except ApiError:
+                    if not (operation in _STORAGE_READS and route.maybe_public and route.maybe_public(path)):
+                        raise
+                    request.auth_requirement = AuthRequirement.NONE
             elif route.open is not None and request.token and not self.core.is_active():
                 with contextlib.suppress(ApiError, StorageError):  # A valid token may send a larger body.
                     request.client = await self._look_up_token(state, request)
@@ -203,7 +209,7 @@ class Pipeline:
         try:
             return self.core.serving() or await self.core.taking_over(), False
         except StandbyError:
-            if not self._standby_may_answer(request, route):
+            if not await self._standby_may_answer(request, route):
                 raise
             state = await self.core.following()
             if state.audit.lacking:
@@ -224,6 +230,10 @@ class Pipeline:
                 login = request.mount_route is not None and request.mount_route.login
                 request.auth_requirement = AuthRequirement.NONE if login else route.token
                 request.client = None if login else request.client
+            elif request.mount_route is not None and request.mount_route.public and request.operation in _STORAGE_READS:
+                request.auth_requirement, request.client = AuthRequirement.NONE, None
+            else:
+                request.auth_requirement = route.token
         if decoded and request.body and len(request.body) > MAX_STRING_CHARS:
             await field_limits.check(request.mount_route or route, request.data, self.core.storage.value_limit)
 
@@ -238,7 +248,8 @@ class Pipeline:
         if state is not None:
             # A write that commits needs no read barrier, because the commit fails if this server is no longer the leader.
             # If such a write is denied, no commit follows, so the barrier comes before the denial. Engines do the same.
-            current = request.operation in _READS or not route.commits
+            engine = request.mount.engine if request.mount else None
+            current = request.operation in _READS or not route.commits or (engine is not None and not engine.commits)
             if current and not on_standby:
                 await core.storage.read_barrier()
             if request.wrap_ttl:
@@ -284,20 +295,32 @@ class Pipeline:
             )
         request.audited = ()
 
-    def _standby_may_answer(self, request: Request, route: Route) -> bool:
+    async def _standby_may_answer(self, request: Request, route: Route) -> bool:
         """Return whether this standby may serve the request itself instead of forwarding it to the leader.
 
-        It may serve only reads, and none with a token that has a use limit, because only the leader can count uses.
+        It may serve only requests that store nothing, and none with a token that has a use limit, because only the
+        leader can count uses.
         """
         client = request.client
-        return (
-            route.standby_readable is not None
-            and request.operation in _STORAGE_READS
-            and not (request.forwarded or request.wrap_ttl)
-            and client is not None
-            and not client.entry.num_uses
-            and route.standby_readable(self.core, request)
-        )
+        if route.standby_readable is None or request.forwarded or request.wrap_ttl:
+            return False
+        if client.entry.num_uses if client else route.maybe_public is None:
+            return False
+        if request.operation is Operation.UPDATE and route.mounted:
+            mount, mount_route, params = self.core.unsealed().mounts.locate(request.path)
+            try:  # If the answer is out of date, the write fails here, and is then forwarded.
+                if not (
+                    mount
+                    and mount_route
+                    and mount_route.stateless
+                    and await mount_route.stateless(mount.engine, params)
+                ):
+                    return False
+            except (StorageError, BarrierError):
+                return False
+        elif request.operation not in _STORAGE_READS:
+            return False
+        return route.standby_readable(self.core, request)
 
     async def _handle(self, request: Request, route: Route) -> Response | None:
         """Run the route's handler, then filter, annotate and wrap its response."""

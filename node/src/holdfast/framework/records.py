@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Helpers for the records that auth methods store, which are JSON objects in OpenBao's format.
+"""Helpers for the records that auth methods and secrets engines store, which are JSON objects in OpenBao's format.
 
 Records remain plain dictionaries, so that fields written by other versions are preserved.
 """

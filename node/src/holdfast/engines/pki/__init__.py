@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The PKI secrets engine: certificate authorities, roles, certificates and their revocation (docs/pki.md)."""

@@ -1,0 +1,249 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The issuers and keys of a mount, and the changes to them. This module does no I/O."""
+
+from __future__ import annotations
+
+import re
+import time
+import uuid
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import TypeVar
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from holdfast.engines import asymmetric
+from holdfast.engines.asymmetric import PrivateKey
+from holdfast.engines.pki.encoding import serial_text
+from holdfast.framework.records import Record
+from holdfast.logical import fields
+from holdfast.logical.response import ApiError
+
+ISSUER_PREFIX, KEY_PREFIX = "config/issuer/", "config/key/"
+# Every change of an issuer or key also writes the first of these, so its version stands for all of them.
+ISSUERS_KEY, KEYS_KEY = "config/issuers", "config/keys"
+USAGES = {"crl-signing": 4, "issuing-certificates": 2, "ocsp-signing": 8, "read-only": 0}
+BEHAVIORS = ("err", "truncate", "permit", "always_enforce_err")  # By their stored numbers. Only Vault has the last.
+_NAME = re.compile(r"\w([\w.-]{0,254}\w)?", re.ASCII)
+_MAX_ENTRIES = 200
+E = TypeVar("E", bound=x509.ExtensionType)
+
+
+def extension(certificate: x509.Certificate, kind: type[E]) -> E | None:
+    """Return a certificate's extension of one type, or None."""
+    return next((one.value for one in certificate.extensions if isinstance(one.value, kind)), None)
+
+
+@dataclass
+class Key:
+    """A private key with its stored record."""
+
+    record: Record = field(repr=False)
+
+    @cached_property
+    def private(self) -> PrivateKey:
+        """Return the parsed key."""
+        return asymmetric.load_private(self.record["private_key"])
+
+
+@dataclass
+class Issuer:
+    """A CA's certificate with its stored record."""
+
+    record: Record
+
+    @cached_property
+    def certificate(self) -> x509.Certificate:
+        """Return the parsed certificate."""
+        return x509.load_pem_x509_certificate(self.record["certificate"].encode())
+
+    @cached_property
+    def subject(self) -> x509.Name:
+        """Return the CA's name."""
+        return self.certificate.subject
+
+    @cached_property
+    def parent_name(self) -> x509.Name:
+        """Return the name of the CA that has signed this one."""
+        return self.certificate.issuer
+
+    @cached_property
+    def identifier(self) -> x509.AuthorityKeyIdentifier:
+        """Return the extension by which certificates and CRLs refer to this CA's key."""
+        own = extension(self.certificate, x509.SubjectKeyIdentifier)
+        own = own or x509.SubjectKeyIdentifier.from_public_key(self.certificate.public_key())
+        return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(own)
+
+    @cached_property
+    def end(self) -> float:
+        """Return the Unix time at which the certificate expires."""
+        return self.certificate.not_valid_after_utc.timestamp()
+
+    @property
+    def chain(self) -> list[str]:
+        """Return this certificate and those above it, as PEM."""
+        return [one.strip() for one in self.record.get("ca_chain") or [self.record["certificate"]]]
+
+    @property
+    def behavior(self) -> str:
+        """Return the name of what happens to a certificate that would outlive this one."""
+        return BEHAVIORS[int(self.record["not_after_behavior"])]
+
+    @property
+    def can_sign_crls(self) -> bool:
+        """Return whether the certificate's key usage allows CRLs."""
+        usage = extension(self.certificate, x509.KeyUsage)
+        return usage is None or usage.crl_sign
+
+    def may(self, usage: str) -> bool:
+        """Return whether the issuer has its private key, and the setting `usage` has this value."""
+        return bool(self.record["key_id"] and self.record["usage"] & USAGES[usage])
+
+    def is_like(self, other: Issuer) -> bool:
+        """Return whether both have the same name and key, and so are the same CA for a client."""
+        return self.subject == other.subject and self.certificate.public_key() == other.certificate.public_key()
+
+    def has_signed(self, certificate: x509.Certificate) -> bool:
+        """Return whether this CA has issued a certificate."""
+        try:
+            with asymmetric.reading("certificate", "a signature"):
+                certificate.verify_directly_issued_by(self.certificate)
+        except ApiError:
+            return False
+        return True
+
+
+class Authority:
+    """All issuers and keys by their IDs, from their records by storage key. Methods raise ApiError 400."""
+
+    def __init__(self, records: Mapping[str, Record]) -> None:
+        self.issuers = {one["id"]: Issuer(one) for key, one in records.items() if key.startswith(ISSUER_PREFIX)}
+        self.keys = {one["id"]: Key(one) for key, one in records.items() if key.startswith(KEY_PREFIX)}
+        self.issuer_config: Record = {"default": "", "default_follows_latest_issuer": False} | records.get(
+            ISSUERS_KEY, {}
+        )
+        self.key_config: Record = {"default": ""} | records.get(KEYS_KEY, {})
+
+    def records(self) -> dict[str, Record]:
+        """Return the records by storage key."""
+        return {
+            ISSUERS_KEY: self.issuer_config,
+            KEYS_KEY: self.key_config,
+            **{ISSUER_PREFIX + name: one.record for name, one in self.issuers.items()},
+            **{KEY_PREFIX + name: one.record for name, one in self.keys.items()},
+        }
+
+    def issuer(self, reference: str) -> Issuer:
+        """Return the issuer with this ID or name, or the default one."""
+        return self.issuers[_resolve("issuer", self.issuers, self.issuer_config, reference)]
+
+    def key(self, reference: str) -> Key:
+        """Return the key with this ID or name, or the default one."""
+        return self.keys[_resolve("key", self.keys, self.key_config, reference)]
+
+    def signer(self, reference: str) -> tuple[Issuer, PrivateKey]:
+        """Return an issuer that may sign certificates, and its key."""
+        issuer = self.issuer(reference)
+        if not issuer.may("issuing-certificates") or issuer.record.get("revoked"):
+            cause = "is revoked" if issuer.record.get("revoked") else "lacks its key or the usage issuing-certificates"
+            raise ApiError(400, f"the issuer {reference} {cause}; use another issuer_ref")
+        return issuer, self.keys[issuer.record["key_id"]].private
+
+    def rename(self, entry: Issuer | Key, name: str) -> None:
+        """Give an issuer or a key a name, or none."""
+        field, others = ("key_name", self.keys) if isinstance(entry, Key) else ("issuer_name", self.issuers)
+        if name and (name.lower() == "default" or not _NAME.fullmatch(name)):
+            raise ApiError(400, f"invalid {field}: use letters, digits, dots and hyphens, and not the word default")
+        if name and any(name in (one.record["name"], one.record["id"]) for one in others.values() if one is not entry):
+            raise ApiError(400, f"{field} is already in use")
+        entry.record["name"] = name
+
+    def add_key(self, private: PrivateKey) -> tuple[Key, bool]:
+        """Return the entry for a key, and whether it is new. Issuers that were waiting for it get it."""
+        public = private.public_key()
+        if known := next((key for key in self.keys.values() if key.private.public_key() == public), None):
+            return known, False
+        name, encoded = _new_id(self.keys), asymmetric.private_bytes(private).decode()
+        key = Key({"id": name, "name": "", "private_key_type": asymmetric.describe(public)[0], "private_key": encoded})
+        self.keys[name], self.key_config["default"] = key, self.key_config["default"] or name
+        for issuer in self.issuers.values():
+            if issuer.certificate.public_key() == public:
+                self._give_key(issuer, name)
+        return key, True
+
+    def add_issuer(self, certificate: x509.Certificate, identifier: str = "") -> tuple[Issuer, bool]:
+        """Return the entry for a CA's certificate, and whether it is new."""
+        if known := next((one for one in self.issuers.values() if one.certificate == certificate), None):
+            return known, False
+        name = _new_id(self.issuers, identifier)
+        issuer = self.issuers[name] = Issuer(
+            {
+                "id": name,
+                "name": "",
+                "key_id": "",
+                "certificate": certificate.public_bytes(Encoding.PEM).decode(),
+                "manual_chain": None,
+                "serial_number": serial_text(certificate.serial_number),
+                "not_after_behavior": 0,
+                "revocation_signature_algorithm": 0,
+                "revoked": False,
+                "last_modified": fields.format_time(time.time()),
+                "version": 1,
+            }
+        )
+        issuer.record["usage"] = sum(USAGES.values()) - (0 if issuer.can_sign_crls else USAGES["crl-signing"])
+        for key_id, key in self.keys.items():
+            if key.private.public_key() == certificate.public_key():
+                self._give_key(issuer, key_id)
+        return issuer, True
+
+    def _give_key(self, issuer: Issuer, key_id: str) -> None:
+        issuer.record["key_id"] = key_id
+        if not self.issuer_config["default"] or self.issuer_config["default_follows_latest_issuer"]:
+            self.issuer_config["default"] = issuer.record["id"]
+
+    def remove(self, entry: Issuer | Key) -> None:
+        """Remove an issuer, or a key that no issuer uses."""
+        name = entry.record["id"]
+        if user := next((one for one in self.issuers.values() if one.record["key_id"] == name), None):
+            raise ApiError(400, f"the issuer {user.record['id']} uses this key; delete that first")
+        entries, config = (self.keys, self.key_config) if isinstance(entry, Key) else (self.issuers, self.issuer_config)
+        del entries[name]
+        if config["default"] == name:
+            config["default"] = ""
+
+    def parents(self, issuer: Issuer) -> list[str]:
+        """Return the IDs of the issuers that have signed this one."""
+        named = ((name, one) for name, one in sorted(self.issuers.items()) if one.subject == issuer.parent_name)
+        return [name for name, one in named if one.has_signed(issuer.certificate)]
+
+    def link(self, parents: Mapping[str, list[str]]) -> None:
+        """Set each issuer's chain, from the result of `parents` for each ID. A manual chain takes precedence."""
+        for name, issuer in self.issuers.items():
+            manual = [one for one in issuer.record.get("manual_chain") or () if one in self.issuers]
+            chain = manual or [name]
+            for member in () if manual else chain:
+                chain += sorted(set(parents[member]).difference(chain))
+            issuer.record["manual_chain"] = manual or None
+            issuer.record["ca_chain"] = [self.issuers[one].record["certificate"] for one in chain]
+
+
+def _new_id(entries: Mapping[str, object], chosen: str = "") -> str:
+    if len(entries) >= _MAX_ENTRIES:
+        raise ApiError(400, f"a mount holds at most {_MAX_ENTRIES} issuers and as many keys; delete unused ones")
+    return chosen or str(uuid.uuid4())
+
+
+def _resolve(kind: str, entries: Mapping[str, Issuer | Key], config: Record, reference: str) -> str:
+    if reference == "default":
+        if config["default"] not in entries:
+            raise ApiError(
+                400, f"no default {kind} currently configured; generate or import a CA, or set config/{kind}s"
+            )
+        return str(config["default"])
+    for name, entry in entries.items():
+        if reference and reference in (name, entry.record["name"]):
+            return name
+    raise ApiError(400, f"unable to find PKI {kind} for reference: {reference[:100]}")

@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The signing of certificates, and the forms in which responses have them. This module does no I/O."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from holdfast.engines import asymmetric
+from holdfast.engines.asymmetric import PrivateKey, PublicKey
+from holdfast.engines.pki import encoding
+from holdfast.engines.pki.authority import Issuer, extension
+from holdfast.engines.pki.extensions import Extension
+from holdfast.engines.pki.names import Csr, Names
+from holdfast.engines.pki.rules import Validity
+from holdfast.engines.pki.schemas import Role
+from holdfast.framework.records import Record
+from holdfast.logical import fields
+from holdfast.logical.response import ApiError
+
+_HASHES = {256: hashes.SHA256(), 384: hashes.SHA384(), 512: hashes.SHA512()}
+_CURVE_HASHES = {384: 384, 521: 512}
+
+
+def scheme(key: PrivateKey, bits: int = 0, pss: bool = False) -> dict[str, Any]:
+    """Return the arguments with which the library's builders sign. A size of 0 selects the hash that fits the key."""
+    if isinstance(key, rsa.RSAPrivateKey):
+        digest = _HASHES[bits or 256]
+        return {
+            "algorithm": digest,
+            "rsa_padding": padding.PSS(padding.MGF1(digest), digest.digest_size) if pss else None,
+        }
+    if isinstance(key, ec.EllipticCurvePrivateKey):
+        return {"algorithm": _HASHES[bits or _CURVE_HASHES.get(key.key_size, 256)]}
+    return {"algorithm": None}
+
+
+def parse_ca(der: bytes, field: str) -> x509.Certificate:
+    """Parse a client's certificate of a CA. Raises ApiError 400."""
+    with asymmetric.reading(field, "well-formed certificates"):
+        certificate = x509.load_der_x509_certificate(der)
+        constraints = extension(certificate, x509.BasicConstraints)
+        if constraints is None or not constraints.ca:
+            raise ApiError(400, f"invalid {field}: {certificate.subject.rfc4514_string()[:200]} is not a CA")
+        asymmetric.checked_public(certificate.public_key(), field)
+        # Clients compare names byte by byte, so the library must be able to write them as they are.
+        if any(name.public_bytes() not in der for name in (certificate.subject, certificate.issuer)):
+            raise ValueError
+        if certificate.not_valid_after_utc < certificate.not_valid_before_utc:
+            raise ValueError
+    return certificate
+
+
+class Draft:
+    """The subject and extensions of a certificate that is not signed yet."""
+
+    def __init__(self, role: Role, names: Names) -> None:
+        self._role = role.values
+        self.subject = names.subject(role.values)
+        self.extensions: dict[x509.ObjectIdentifier, x509.Extension[x509.ExtensionType]] = {}
+        self.add(role.extensions)
+        if alternatives := names.alternatives():
+            self.add([(x509.SubjectAlternativeName(alternatives), not self.subject.rdns)])
+
+    def add(self, extensions: Iterable[Extension]) -> None:
+        """Add extensions. Each replaces an earlier one of its type."""
+        self.extensions.update({one.oid: x509.Extension(one.oid, critical, one) for one, critical in extensions})
+
+    def copy(self, csr: Csr) -> None:
+        """Take the subject and the extensions from a CSR, except the one that could make it a CA."""
+        self.subject = csr.subject
+        self.extensions.pop(x509.SubjectAlternativeName.oid, None)
+        self.extensions.update({one.oid: one for one in csr.extensions if one.oid != x509.BasicConstraints.oid})
+
+    async def sign(
+        self, public: PublicKey, valid: Validity, issuer: Issuer | None, key: PrivateKey
+    ) -> x509.Certificate:
+        """Return the certificate for the key `public`. Without an issuer, it is self-signed."""
+        own = x509.SubjectKeyIdentifier.from_public_key(public)
+        self.extensions.setdefault(own.oid, x509.Extension(own.oid, False, own))
+        self.add([(issuer.identifier if issuer else x509.AuthorityKeyIdentifier(own.digest, None, None), False)])
+        builder = x509.CertificateBuilder(
+            issuer_name=issuer.subject if issuer else self.subject,
+            subject_name=self.subject,
+            public_key=public,
+            serial_number=x509.random_serial_number(),
+            not_valid_before=datetime.fromtimestamp(int(valid.start), UTC),
+            not_valid_after=datetime.fromtimestamp(int(valid.end), UTC),
+            extensions=list(self.extensions.values()),
+        )
+        with asymmetric.reading("csr", "names and extensions that a certificate can have"):
+            return await asymmetric.using(key, lambda: builder.sign(key, **self._scheme(key)))
+
+    async def request(self, key: PrivateKey) -> x509.CertificateSigningRequest:
+        """Return a CSR for this draft."""
+        builder = x509.CertificateSigningRequestBuilder(self.subject, list(self.extensions.values()))
+        return await asymmetric.using(key, lambda: builder.sign(key, **self._scheme(key)))
+
+    def _scheme(self, key: PrivateKey) -> dict[str, Any]:
+        return scheme(key, self._role["signature_bits"], self._role["use_pss"])
+
+
+@dataclass(frozen=True, slots=True)
+class Output:
+    """The format that a request asks for."""
+
+    form: str
+    pkcs8: bool
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> Output:
+        """Read `format` and `private_key_format`. Raises ApiError 400."""
+        form, key_form = fields.string(data, "format") or "pem", fields.string(data, "private_key_format")
+        if form not in ("pem", "der", "pem_bundle"):
+            raise ApiError(400, "invalid format: it must be pem, der or pem_bundle")
+        if key_form not in ("", "der", "pem", "pkcs8"):
+            raise ApiError(400, "invalid private_key_format: it must be der, pem or pkcs8")
+        return cls(form, key_form == "pkcs8")
+
+    def one(self, pem: str) -> str:
+        """Return a PEM block in this format."""
+        if self.form == "der":
+            return base64.b64encode(encoding.pem_blocks(pem, "certificate")[0][1]).decode()
+        return pem.strip()
+
+    def fields(self, name: str, pem: bytes, key: PrivateKey | None, chain: Sequence[str] = ()) -> Record:
+        """Return the field `name` for a certificate or CSR, and those for its private key if there is one."""
+        found = {name: self.one(pem.decode())}
+        if key is not None:
+            found["private_key"] = self.one(asymmetric.private_bytes(key, pkcs8=self.pkcs8).decode())
+            found["private_key_type"] = asymmetric.describe(key.public_key())[0]
+        if self.form == "pem_bundle":
+            found[name] = "\n".join(filter(None, [found.get("private_key"), found[name], *chain]))
+        return found
+
+    def issued(self, certificate: x509.Certificate, key: PrivateKey | None, chain: Sequence[str]) -> Record:
+        """Return the fields for a new certificate. `chain` begins with its issuer, and is empty for a root."""
+        pem = certificate.public_bytes(Encoding.PEM)
+        return {
+            **self.fields("certificate", pem, key, chain),
+            "issuing_ca": self.one(chain[0] if chain else pem.decode()),
+            "serial_number": encoding.serial_text(certificate.serial_number),
+            "expiration": int(certificate.not_valid_after_utc.timestamp()),
+        }

@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Serial numbers, times, PEM, and the little DER that the library does not offer. This module does no I/O."""
+
+from __future__ import annotations
+
+import base64
+import re
+from datetime import UTC, datetime
+
+from holdfast.logical.response import ApiError
+
+INTEGER, UTF8, SEQUENCE = 0x02, 0x0C, 0x30
+_UTC_TIME, _GENERALIZED_TIME = 0x17, 0x18
+_PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----END \1-----", re.ASCII)
+_SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
+_MAX_BLOCKS = 100
+_FIRST_YEAR, _LAST_SHORT_YEAR = 1950, 2049
+
+
+def element(tag: int, content: bytes) -> bytes:
+    """Return a DER element."""
+    if len(content) < 0x80:
+        return bytes((tag, len(content))) + content
+    length = len(content).to_bytes((len(content).bit_length() + 7) // 8)
+    return bytes((tag, 0x80 | len(length))) + length + content
+
+
+def _bounds(der: bytes, at: int) -> tuple[int, int]:
+    extra = der[at + 1] & 0x7F if der[at + 1] & 0x80 else 0
+    start = at + 2 + extra
+    return start, start + (int.from_bytes(der[at + 2 : start]) if extra else der[at + 1])
+
+
+def content(der: bytes) -> bytes:
+    """Return the content of a DER element that the library has already parsed."""
+    return der[slice(*_bounds(der, 0))]
+
+
+def children(der: bytes) -> list[bytes]:
+    """Return the elements in a DER sequence that the library has already parsed."""
+    (at, end), found = _bounds(der, 0), []
+    while at < end:
+        found.append(der[at : _bounds(der, at)[1]])
+        at += len(found[-1])
+    return found
+
+
+def der_time(seconds: float) -> bytes:
+    """Return a Unix time as a time of X.509."""
+    moment = datetime.fromtimestamp(seconds, UTC)
+    digits = moment.strftime("%Y%m%d%H%M%SZ").encode()
+    return element(_UTC_TIME, digits[2:]) if moment.year <= _LAST_SHORT_YEAR else element(_GENERALIZED_TIME, digits)
+
+
+def pem(label: str, der: bytes) -> str:
+    """Return a PEM block, without a final line break."""
+    text = base64.b64encode(der).decode()
+    lines = [text[at : at + 64] for at in range(0, len(text), 64)]
+    return "\n".join([f"-----BEGIN {label}-----", *lines, f"-----END {label}-----"])
+
+
+def pem_blocks(text: str, field: str) -> list[tuple[str, bytes]]:
+    """Return the label and content of each PEM block. Text between them and any white space are ignored.
+
+    Raises ApiError 400 if there is none, or if one is damaged.
+    """
+    if text.count("-----BEGIN") > _MAX_BLOCKS:
+        raise ApiError(400, f"invalid {field}: it has more than {_MAX_BLOCKS} PEM blocks")
+    if "BEGIN ENCRYPTED" in text or "4,ENCRYPTED" in text:
+        raise ApiError(400, f"invalid {field}: its key is encrypted; decrypt it with openssl pkey")
+    try:
+        found = [(label, base64.b64decode("".join(body.split()), validate=True)) for label, body in _PEM.findall(text)]
+    except ValueError:
+        found = []
+    if not found or not len(found) == text.count("-----BEGIN") == text.count("-----END"):
+        raise ApiError(400, f"invalid {field}: expected complete PEM blocks, each from -----BEGIN to -----END")
+    return found
+
+
+def serial_text(number: int, separator: str = ":") -> str:
+    """Return a serial number as the API shows it. Storage keys have hyphens instead."""
+    return abs(number).to_bytes(max(1, (number.bit_length() + 7) // 8)).hex(separator)
+
+
+def serial_key(text: str) -> str:
+    """Return a client's serial number as it is in storage keys, or "" if it is none."""
+    digits = text.strip().lower().replace(":", "").replace("-", "")
+    return serial_text(int(digits, 16), "-") if _SERIAL.fullmatch(digits) else ""
+
+
+def parse_time(text: str, field: str) -> float:
+    """Return an RFC 3339 time as a Unix time. Raises ApiError 400."""
+    try:
+        moment = datetime.fromisoformat(text)
+        if moment.tzinfo and moment.astimezone(UTC).year >= _FIRST_YEAR:
+            return moment.replace(microsecond=0).timestamp()
+    except (ValueError, OverflowError):
+        pass
+    raise ApiError(400, f"invalid {field}: expected a time such as 2030-12-31T23:59:59Z")

@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The paths for roles, and for issuing and signing the certificates of servers and clients."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+
+from cryptography import x509
+
+from holdfast.engines import asymmetric
+from holdfast.engines.key_engine import list_route
+from holdfast.engines.pki import extensions, rules
+from holdfast.engines.pki.certificates import Draft, Output
+from holdfast.engines.pki.names import Csr, Names
+from holdfast.engines.pki.schemas import ROLE, ROLE_PREFIX, Role
+from holdfast.engines.pki.store import Store, stored_certificate
+from holdfast.framework.records import encode, load
+from holdfast.framework.routes import DELETE, PATCH, READ, UPDATE, MountRequest, MountRoute
+from holdfast.logical import fields
+from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, Parameter
+from holdfast.logical.response import ApiError, Response
+
+REQUEST = (
+    Parameter("common_name", help="The common name."),
+    Parameter("alt_names", "[]string", "Further host names and email addresses."),
+    Parameter("ip_sans", "[]string", "IP addresses."),
+    Parameter("uri_sans", "[]string", "URIs."),
+    Parameter("other_sans", "[]string", "Other names, as OID;UTF8:value."),
+    Parameter("serial_number", help="A serial number in the subject."),
+    Parameter("user_ids", "[]string", "User IDs in the subject."),
+    Parameter("exclude_cn_from_sans", "bool", "Do not repeat the common name among the other names."),
+    Parameter("ttl", "duration", "The lifetime."),
+    Parameter("not_before", help="The start, such as 2030-01-01T00:00:00Z."),
+    Parameter("not_after", help="The end, instead of ttl."),
+    Parameter("format", help="pem, der or pem_bundle."),
+    Parameter("private_key_format", help="pkcs8 for a private key in PKCS #8."),
+)
+CSR = Parameter("csr", help="The certificate signing request, in PEM.", longest=MAX_COLLECTION_CHARS)
+NEW_KEY = (Parameter("key_type", help="rsa, ec or ed25519."), Parameter("key_bits", "int", "The size of the key."))
+SIGNATURE = ("key_usage", "ext_key_usage", "ext_key_usage_oids", "signature_bits", "use_pss")
+_LEAF = (*REQUEST, Parameter("remove_roots_from_chain", "bool", "Leave self-signed certificates out of ca_chain."))
+_VERBATIM = (*SIGNATURE, "basic_constraints_valid_for_non_ca")
+_FROM_ROLE = ("ttl", "max_ttl", "not_before_duration", "no_store", "issuer_ref", "basic_constraints_valid_for_non_ca")
+
+
+def role_parameters(*names: str) -> list[Parameter]:
+    """Return the fields of a role that a path without a role takes from its request."""
+    return [one for one in ROLE.parameters if one.name in names]
+
+
+async def _read_role(store: Store, request: MountRequest) -> Response | None:
+    record, _ = await load(store.view, ROLE_PREFIX + request.params["name"])
+    return None if record is None else Response(ROLE.shown(record))
+
+
+async def _write_role(store: Store, request: MountRequest) -> Response:
+    key = ROLE_PREFIX + request.params["name"]
+
+    async def attempt() -> Response:
+        stored, version = await load(store.view, key)
+        record = stored if request.operation is PATCH else ROLE.new()
+        if record is None:
+            raise ApiError(400, f"unknown role: {request.params['name']}")
+        ROLE.apply(record, request.data)
+        values = Role(record).values
+        # As in OpenBao, the size of the hash depends on the role's type of key.
+        bits = {"rsa": values["signature_bits"] or 256, "ec": values["signature_bits"]}.get(values["key_type"], 0)
+        record.update(key_bits=values["key_bits"], signature_bits=bits)
+        await store.view.transaction({key: version}, {key: encode(record)})
+        return Response(ROLE.shown(record), warnings=extensions.unknown_usages(values) or None)
+
+    return await store.exclusively(attempt)
+
+
+async def _delete_role(store: Store, request: MountRequest) -> None:
+    await store.delete({}, ROLE_PREFIX + request.params["name"])
+
+
+async def _issue(store: Store, request: MountRequest) -> Response:
+    return await _certify(store, request, await store.role(request.params["role"]), None)
+
+
+async def _sign(store: Store, request: MountRequest) -> Response:
+    role, csr = await store.role(request.params["role"]), Csr.parse(fields.string(request.data, "csr"))
+    rules.check_key(role.values, csr.key)
+    return await _certify(store, request, role, csr)
+
+
+async def _sign_verbatim(store: Store, request: MountRequest) -> Response:
+    data, name = request.data, request.params.get("role") or fields.string(request.data, "role")
+    own = (await store.role(name)).values if name else ROLE.defaults
+    settings = {field: own[field] for field in _FROM_ROLE} | {
+        field: data[field] for field in _VERBATIM if field in data
+    }
+    return await _certify(
+        store, request, Role.unrestricted(settings), Csr.parse(fields.string(data, "csr")), verbatim=True
+    )
+
+
+async def _certify(
+    store: Store, request: MountRequest, role: Role, csr: Csr | None, *, verbatim: bool = False
+) -> Response:
+    data, values = request.data, role.values
+    output, names = Output.of(data), Names.requested(values, data, csr)
+    without_roots = fields.boolean(data, "remove_roots_from_chain")
+    rules.check_names(values, names, request.sender)
+    draft, private = Draft(role, names), None
+    if csr is None:
+        chosen = data if values["key_type"] == "any" else values
+        kind, bits = fields.string(chosen, "key_type"), fields.natural(chosen, "key_bits")
+        private = await asymmetric.generate(kind, bits, request.sender.gone)
+        public = private.public_key()
+    else:
+        public = csr.key
+    issuer, key = (await store.authority()).signer(request.params.get("issuer_ref") or values["issuer_ref"])
+    valid = rules.validity(values, data, store.limits, int(time.time()), issuer.end, issuer.behavior)
+    draft.add(await store.locations(issuer.record))
+    if csr is not None and verbatim:
+        draft.copy(csr)
+    certificate = await draft.sign(public, valid, issuer, key)
+    if not values["no_store"]:
+        await store.view.transaction({}, stored_certificate(certificate))
+    chain = issuer.chain
+    found = output.issued(certificate, private, chain) | {"not_before": int(valid.start)}
+    if shown := [output.one(one) for one in chain if not (without_roots and _is_root(one))]:
+        found["ca_chain"] = shown
+    ignored = [f"alt_names has {name}, which is not a host name and is left out" for name in names.ignored]
+    return Response(found, warnings=valid.warnings + ignored or None)
+
+
+def _is_root(pem: str) -> bool:
+    certificate = x509.load_pem_x509_certificate(pem.encode())
+    return certificate.issuer == certificate.subject
+
+
+async def _stores_nothing(store: Store, params: Mapping[str, str]) -> bool:
+    role = await store.cached(ROLE_PREFIX + params["role"], Role) if "role" in params else None
+    return role is not None and bool(role.values["no_store"])
+
+
+_AS_IT_IS = (
+    _sign_verbatim,
+    "Sign a CSR with its own names and extensions. A role only limits the lifetime.",
+    (CSR, Parameter("role", help="The role."), *role_parameters(*_VERBATIM)),
+)
+_SIGNING = {
+    "issue/:role": (_issue, "Generate a key, and issue a certificate for it.", NEW_KEY),
+    "sign/:role": (_sign, "Issue a certificate for a CSR.", (CSR,)),
+    "sign-verbatim": _AS_IT_IS,
+    "sign-verbatim/:role": _AS_IT_IS,
+}
+ROUTES = (
+    list_route("roles", ROLE_PREFIX, "List the roles."),
+    MountRoute(
+        "roles/:name",
+        {READ: _read_role, UPDATE: _write_role, PATCH: _write_role, DELETE: _delete_role},
+        "Read, replace, patch or delete a role.",
+        parameters=ROLE.parameters,
+    ),
+    *(
+        MountRoute(above + path, {UPDATE: handler}, summary, parameters=(*_LEAF, *more), stateless=_stores_nothing)
+        for path, (handler, summary, more) in _SIGNING.items()
+        for above in ("", "issuer/:issuer_ref/")
+    ),
+)

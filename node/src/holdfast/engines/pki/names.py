@@ -1,0 +1,204 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The names that a request or its CSR asks for, and their form in a certificate. This module does no I/O."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+import warnings
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from cryptography import x509
+from cryptography.x509.name import _ASN1Type
+from cryptography.x509.oid import NameOID
+
+from holdfast.engines.asymmetric import PublicKey, checked_public, reading
+from holdfast.engines.pki import encoding
+from holdfast.framework.records import Record, texts
+from holdfast.logical import fields
+from holdfast.logical.response import ApiError
+
+LABEL = r"(?!-)[A-Za-z0-9-]++(?<!-)"
+HOSTNAME = re.compile(rf"(?:\*\.)?{LABEL}(?:\.{LABEL})*+\.?")
+SUBJECT = {
+    "country": NameOID.COUNTRY_NAME,
+    "province": NameOID.STATE_OR_PROVINCE_NAME,
+    "locality": NameOID.LOCALITY_NAME,
+    "street_address": NameOID.STREET_ADDRESS,
+    "postal_code": NameOID.POSTAL_CODE,
+    "organization": NameOID.ORGANIZATION_NAME,
+    "ou": NameOID.ORGANIZATIONAL_UNIT_NAME,
+}
+_PRINTABLE = re.compile(r"[A-Za-z0-9 '()+,./:=?-]*")
+_OTHER = re.compile(r"([0-9.]+);UTF-?8:(.*)", re.IGNORECASE)
+_MAX_NAMES, _MAX_CHARS, _MAX_DNS_CHARS, _MAX_LABEL_CHARS = 1000, 2048, 253, 63
+
+# OpenBao issues a common name of more than 64 characters, which many host names in Kubernetes have.
+warnings.filterwarnings("ignore", "Attribute's length must be")
+
+
+@dataclass(frozen=True, slots=True)
+class Csr:
+    """A certificate signing request with a valid signature."""
+
+    key: PublicKey
+    subject: x509.Name
+    extensions: x509.Extensions
+
+    @classmethod
+    def parse(cls, text: str) -> Csr:
+        """Parse the field `csr`. Raises ApiError 400."""
+        with reading("csr", "a certificate signing request in PEM"):
+            request = x509.load_der_x509_csr(encoding.pem_blocks(text, "csr")[0][1])
+            key = checked_public(request.public_key(), "csr")
+            if not request.is_signature_valid:
+                raise ApiError(400, "invalid csr: its signature is wrong, or uses a weaker hash than SHA-256")
+            return cls(key, request.subject, request.extensions)
+
+    def attribute(self, oid: x509.ObjectIdentifier) -> list[str]:
+        """Return the subject's values of one type."""
+        return [str(one.value) for one in self.subject.get_attributes_for_oid(oid)]
+
+    def alternative(self, kind: type[x509.GeneralName]) -> list[Any]:
+        """Return the subject alternative names of one type."""
+        lists = (one.value for one in self.extensions if isinstance(one.value, x509.SubjectAlternativeName))
+        return [name for names in lists for name in names if isinstance(name, kind)]
+
+
+@dataclass(slots=True)
+class Names:
+    """All names of one certificate. `ignored` has the entries of alt_names that are no host names."""
+
+    common: str = ""
+    serial: str = ""
+    user_ids: list[str] = field(default_factory=list)
+    dns: list[str] = field(default_factory=list)
+    emails: list[str] = field(default_factory=list)
+    addresses: list[ipaddress.IPv4Address | ipaddress.IPv6Address] = field(default_factory=list)
+    uris: list[str] = field(default_factory=list)
+    others: list[tuple[str, str]] = field(default_factory=list)
+    ignored: list[str] = field(default_factory=list)
+
+    @classmethod
+    def requested(cls, role: Record, data: Mapping[str, Any], csr: Csr | None) -> Names:
+        """Collect the names from where the role says. Raises ApiError 400 if one is malformed or too long."""
+        names = cls(fields.string(data, "common_name"), fields.string(data, "serial_number"), _listed(data, "user_ids"))
+        names.others = [other_name(text, "other_sans") for text in _listed(data, "other_sans")]
+        if csr is not None:
+            names._take_subject(role, csr)
+        _bounded([names.common], "common_name")
+        _bounded([names.serial], "serial_number")
+        from_csr = csr if role["use_csr_sans"] else None
+        if from_csr is not None:
+            names._take_alternatives(from_csr)
+        if names.common and not fields.boolean(data, "exclude_cn_from_sans"):
+            names._add(names.common, "common_name")
+        if from_csr is None:
+            names.ignored = [name for name in _listed(data, "alt_names") if not names._add(name, "alt_names")]
+            names.uris = _listed(data, "uri_sans", ascii_only=True)
+            with reading("ip_sans", "IP addresses"):
+                names.addresses = [_address(text) for text in _listed(data, "ip_sans")]
+        return names
+
+    def _take_subject(self, role: Record, csr: Csr) -> None:
+        if role["use_csr_common_name"]:
+            self.common = "".join(csr.attribute(NameOID.COMMON_NAME)[-1:]) or self.common
+        if not self.serial and role.get("serial_number_source") != "json":
+            self.serial = "".join(csr.attribute(NameOID.SERIAL_NUMBER)[-1:])
+        self.user_ids = self.user_ids or _bounded(csr.attribute(NameOID.USER_ID), "csr")
+
+    def _take_alternatives(self, csr: Csr) -> None:
+        self.dns, self.emails, self.uris, addresses = (
+            _bounded([str(name.value) for name in csr.alternative(kind)], "csr", ascii_only=True)
+            for kind in (x509.DNSName, x509.RFC822Name, x509.UniformResourceIdentifier, x509.IPAddress)
+        )
+        with reading("csr", "single IP addresses, and other names in UTF-8"):
+            self.addresses = [_address(text) for text in addresses]
+            for name in csr.alternative(x509.OtherName):
+                if name.value[0] != encoding.UTF8:
+                    raise ValueError
+                self.others.append((name.type_id.dotted_string, encoding.content(name.value).decode()))
+        _bounded([value for _, value in self.others], "csr")
+
+    def _add(self, name: str, field: str) -> bool:
+        if "@" in name:
+            self.emails += _bounded([name], field, ascii_only=True)
+            return True
+        host = to_ascii(name)
+        if not host:
+            raise ApiError(400, f"invalid {field}: a name has at most 253 characters, and 1 to 63 between two dots")
+        if is_host := HOSTNAME.fullmatch(host):
+            self.dns.append(host)
+        return bool(is_host)
+
+    def subject(self, role: Record) -> x509.Name:
+        """Return the subject, with the order and the string types that OpenBao uses."""
+        parts = [(oid, role[name]) for name, oid in SUBJECT.items()]
+        parts += [(NameOID.COMMON_NAME, [self.common]), (NameOID.SERIAL_NUMBER, [self.serial])]
+        parts += [(NameOID.USER_ID, [one]) for one in self.user_ids]
+        return x509.Name([_attributes(oid, values) for oid, values in parts if any(values)])
+
+    def alternatives(self) -> list[x509.GeneralName]:
+        """Return the subject alternative names. Host names keep their order."""
+        with reading("common_name or alt_names", "email addresses such as ada@example.com"):
+            emails = [x509.RFC822Name(name) for name in sorted(set(self.emails))]
+        return [
+            *(
+                x509.OtherName(x509.ObjectIdentifier(oid), encoding.element(encoding.UTF8, value.encode()))
+                for oid, value in self.others
+            ),
+            *map(x509.DNSName, filter(None, dict.fromkeys(self.dns))),
+            *emails,
+            *map(x509.IPAddress, self.addresses),
+            *map(x509.UniformResourceIdentifier, self.uris),
+        ]
+
+
+def to_ascii(name: str) -> str:
+    """Return a name with Punycode in place of other characters than ASCII, or "" if DNS does not allow its length."""
+    labels = name.removesuffix(".").split(".")
+    if len(name) > _MAX_DNS_CHARS + 1 or max(map(len, labels)) > _MAX_LABEL_CHARS:
+        return ""
+    labels = [label if label.isascii() else "xn--" + label.encode("punycode").decode() for label in labels]
+    fits = all(0 < len(label) <= _MAX_LABEL_CHARS for label in labels) and len(".".join(labels)) <= _MAX_DNS_CHARS
+    return ".".join(labels) + "." * name.endswith(".") if fits else ""
+
+
+def other_name(text: str, field: str) -> tuple[str, str]:
+    """Return the OID and the value of `OID;UTF8:value`. Raises ApiError 400."""
+    with reading(field, "names such as 1.3.6.1.4.1.311.20.2.3;UTF8:ada@example.com"):
+        if not (found := _OTHER.fullmatch(text)):
+            raise ValueError
+        return x509.ObjectIdentifier(found[1]).dotted_string, found[2]
+
+
+def _address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
+    if "%" in text:  # A certificate cannot hold a zone.
+        raise ValueError
+    address = ipaddress.ip_address(text)
+    return getattr(address, "ipv4_mapped", None) or address
+
+
+def _attributes(oid: x509.ObjectIdentifier, values: Iterable[str]) -> x509.RelativeDistinguishedName:
+    kinds = {
+        one: _ASN1Type.PrintableString if _PRINTABLE.fullmatch(one) else _ASN1Type.UTF8String for one in values if one
+    }
+    return x509.RelativeDistinguishedName(x509.NameAttribute(oid, one, kinds[one], _validate=False) for one in kinds)
+
+
+def _listed(data: Mapping[str, Any], field: str, *, ascii_only: bool = False) -> list[str]:
+    return (
+        _bounded([name for name in texts(data, field) if name], field, ascii_only=ascii_only) if field in data else []
+    )
+
+
+def _bounded(names: list[str], field: str, *, ascii_only: bool = False) -> list[str]:
+    if len(names) > _MAX_NAMES:
+        raise ApiError(400, f"invalid {field}: it has more than {_MAX_NAMES} names")
+    for name in names:
+        if len(name) > _MAX_CHARS or not name.isprintable() or (ascii_only and not name.isascii()):
+            kind = "ASCII characters" if ascii_only else "characters"
+            raise ApiError(400, f"invalid {field}: a name must have at most {_MAX_CHARS} printable {kind}")
+    return names

@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The paths that list and revoke certificates."""
+
+from __future__ import annotations
+
+import time
+
+from cryptography import x509
+
+from holdfast.engines import asymmetric
+from holdfast.engines.pki import crl, schemas
+from holdfast.engines.pki.encoding import pem_blocks, serial_key, serial_text
+from holdfast.engines.pki.schemas import CERTS, REVOKED
+from holdfast.engines.pki.store import Store, stored_certificate
+from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.framework.pagination import PAGE, listing, page_bounds
+from holdfast.framework.records import encode, load
+from holdfast.framework.routes import LIST, READ, UPDATE, MountRequest, MountRoute
+from holdfast.logical import fields
+from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, Parameter
+from holdfast.logical.response import ApiError, Response
+from holdfast.storage.types import ABSENT
+
+
+async def _list(store: Store, request: MountRequest) -> Response:
+    after, limit = page_bounds(request.data)
+    serials = await store.view.list(REVOKED if "revoked" in request.path else CERTS, after.replace(":", "-"), limit)
+    with TimeSlicer() as rest:
+        for index, serial in enumerate(serials):
+            serials[index] = serial.replace("-", ":")
+            await rest()
+    return listing(serials)
+
+
+async def _named(store: Store, request: MountRequest) -> tuple[x509.Certificate, bool]:
+    """Return the certificate that a request names or has, and whether it is stored."""
+    serial, text = fields.string(request.data, "serial_number"), fields.string(request.data, "certificate")
+    if bool(serial) == bool(text):
+        raise ApiError(400, "give either serial_number or certificate")
+    given = None
+    if text:
+        with asymmetric.reading("certificate", "a certificate in PEM"):
+            given = x509.load_der_x509_certificate(pem_blocks(text, "certificate")[0][1])
+            serial = serial_text(given.serial_number)
+    if not serial_key(serial):
+        raise ApiError(400, "invalid serial_number: expected pairs of hexadecimal digits, such as 3f:a0:5c")
+    item = await store.view.get(CERTS + serial_key(serial))
+    if item is None:
+        if given is None:
+            raise ApiError(
+                400, f"certificate with serial {serial} not found. With no_store, send the certificate itself"
+            )
+        return given, False
+    stored = x509.load_der_x509_certificate(item.value)
+    if given not in (None, stored):
+        raise ApiError(400, "invalid certificate: another one with its serial number is stored")
+    return stored, True
+
+
+async def _revoke(store: Store, request: MountRequest) -> Response:
+    (certificate, is_stored), issuers = await _named(store, request), (await store.authority()).issuers
+    signer = next((name for name, issuer in issuers.items() if issuer.has_signed(certificate)), "")
+    if not signer and not is_stored:
+        raise ApiError(400, "invalid certificate: no issuer of this mount has signed it")
+    if own := next((name for name, issuer in issuers.items() if issuer.certificate == certificate), ""):
+        raise ApiError(400, f"adding issuer (id: {own}) to its own CRL is not allowed; use issuer/{own}/revoke")
+    if request.path == "revoke-with-key":
+        with asymmetric.reading("private_key", "the certificate's private key in PEM"):
+            private = asymmetric.load_private(fields.string(request.data, "private_key"))
+            if private.public_key() != certificate.public_key():
+                raise ValueError
+        await asymmetric.check_private(private, "private_key")
+    key = REVOKED + serial_text(certificate.serial_number, "-")
+
+    async def attempt() -> Response:
+        (record, _), now = await load(store.view, key), time.time()
+        if record is None:
+            config = await store.settings(schemas.CRL_KEY, schemas.CRL)
+            if certificate.not_valid_after_utc.timestamp() < now and not config["allow_expired_cert_revocation"]:
+                return Response(warnings=["The certificate has already expired, so it is not added to the CRL."])
+            record = crl.revocation(certificate, signer, now)
+            await store.publish(
+                {key: ABSENT}, {key: encode(record), **({} if is_stored else stored_certificate(certificate))}
+            )
+        times = {
+            "revocation_time": record["revocation_time"],
+            "revocation_time_rfc3339": record.get("revocation_time_utc"),
+        }
+        warnings = None if signer else ["Its issuer has been deleted. Import that again to publish a CRL."]
+        return Response({**times, "state": "revoked"}, warnings=warnings)
+
+    return await store.exclusively(attempt)
+
+
+async def _rotate(store: Store, _: MountRequest) -> Response:
+    await store.exclusively(lambda: store.publish({}, {}))
+    return Response({"success": True})
+
+
+_NAMED = (
+    Parameter(
+        "serial_number", help="The serial number.", normalize=lambda text: serial_key(text).replace("-", ":") or text
+    ),
+    Parameter("certificate", help="The certificate in PEM, if it is not stored.", longest=MAX_COLLECTION_CHARS),
+)
+ROUTES = (
+    MountRoute("certs", {LIST: _list}, "List the serial numbers of the stored certificates.", parameters=PAGE),
+    MountRoute("certs/revoked", {LIST: _list}, "List those of the revoked ones.", parameters=PAGE),
+    MountRoute("revoke", {UPDATE: _revoke}, "Revoke a certificate.", parameters=_NAMED),
+    MountRoute(
+        "revoke-with-key",
+        {UPDATE: _revoke},
+        "Revoke a certificate whose key the caller has.",
+        parameters=(*_NAMED, Parameter("private_key", help="Its private key in PEM.")),
+    ),
+    MountRoute("crl/rotate", {READ: _rotate}, "Renew the CRLs now."),
+)

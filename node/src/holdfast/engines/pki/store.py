@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The stored state of a PKI mount, and the caches that a server keeps of it."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Collection, Mapping
+from typing import TypeVar
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from holdfast.engines import asymmetric
+from holdfast.engines.key_engine import KeyEngine
+from holdfast.engines.pki import crl, extensions, schemas
+from holdfast.engines.pki.authority import ISSUER_PREFIX, ISSUERS_KEY, KEY_PREFIX, KEYS_KEY, Authority, Issuer
+from holdfast.engines.pki.encoding import serial_text
+from holdfast.engines.pki.schemas import CERTS, REVOKED, Role
+from holdfast.eventloop import clock
+from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.framework.records import Record, encode, load
+from holdfast.framework.view import View
+from holdfast.logical.response import ApiError
+from holdfast.logical.ttl import TtlLimits
+from holdfast.storage.types import Version
+
+T = TypeVar("T")
+
+
+def stored_certificate(certificate: x509.Certificate) -> dict[str, bytes]:
+    """Return the storage entry of a certificate."""
+    return {CERTS + serial_text(certificate.serial_number, "-"): certificate.public_bytes(Encoding.DER)}
+
+
+class Store(KeyEngine):
+    """One mount. `tidy_status` describes this server's last tidy, which began at the clock's time `tidied`."""
+
+    def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
+        super().__init__(view, limits)
+        self.tidy_status: Record = {"state": "Inactive"}
+        self.tidied = clock.now()
+        self._authority: tuple[Authority, Version] | None = None
+        self._entries: dict[str, crl.Entry] = {}
+        self._crls: dict[str, bytes] = {}  # By the ID of the issuer, for the edition `_edition`.
+        self._edition: crl.Edition | None = None
+        self._signing = asyncio.Lock()
+
+    async def role(self, name: str) -> Role:
+        """Return a role. Raises ApiError 400 if there is none."""
+        role = await self.cached(schemas.ROLE_PREFIX + name, Role)
+        if role is None:
+            raise ApiError(400, f"unknown role: {name}")
+        return role
+
+    async def authority(self) -> Authority:
+        """Return the issuers and keys, which must not be changed."""
+        known = self._authority
+        if known is None or known[1] != await self.view.version(ISSUERS_KEY):
+            known = self._authority = await self._load_authority()
+        return known[0]
+
+    async def _load_authority(self) -> tuple[Authority, Version]:
+        while True:
+            version, keys = await self.view.version(ISSUERS_KEY), [ISSUERS_KEY, KEYS_KEY]
+            for prefix in (ISSUER_PREFIX, KEY_PREFIX):
+                keys += [prefix + name for name in await self.view.list(prefix)]
+            records = {key: record for key in keys if (record := (await load(self.view, key))[0])}
+            if version == await self.view.version(ISSUERS_KEY):
+                return Authority(records), version
+
+    async def change(self, change: Callable[[Authority], T], more: Mapping[str, bytes] = {}) -> T:
+        """Apply `change` to the issuers and keys, commit them together with the entries `more`, and return its result."""
+
+        async def attempt() -> T:
+            authority, version = await self._load_authority()
+            before = {key: encode(record) for key, record in authority.records().items()}
+            result, parents = change(authority), {}
+            with TimeSlicer() as rest:
+                for name, issuer in authority.issuers.items():
+                    parents[name] = authority.parents(issuer)
+                    await rest()
+            authority.link(parents)
+            after = {key: encode(record) for key, record in authority.records().items()}
+            puts = {key: value for key, value in after.items() if value != before.get(key) or key == ISSUERS_KEY}
+            await self.publish({ISSUERS_KEY: version}, {**puts, **more}, before.keys() - after.keys())
+            self._authority = None
+            return result
+
+        return await self.exclusively(attempt)
+
+    async def publish(
+        self, expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
+    ) -> None:
+        """Commit a change together with a new edition of the CRLs. Call this within `exclusively`."""
+        (state, version), now = await load(self.view, crl.STATE_KEY), time.time()
+        state = crl.Edition.current(state, await self.settings(schemas.CRL_KEY, schemas.CRL), now).next_state(now)
+        await self.view.transaction(
+            {**expected, crl.STATE_KEY: version}, {**puts, crl.STATE_KEY: encode(state)}, deletes
+        )
+
+    async def store_settings(self, key: str, version: Version, record: Record) -> None:
+        """Commit settings, which may change the CRLs."""
+        await self.publish({key: version}, {key: encode(record)})
+
+    async def locations(self, issuer: Record) -> list[extensions.Extension]:
+        """Return the extensions with the addresses of an issuer, given its record. Its own replace the mount's."""
+        own = issuer.get("aia_uris") or {}
+        if own.get("issuing_certificates") or own.get("crl_distribution_points"):
+            urls = schemas.URLS.shown(own)
+        else:
+            urls = await self.settings(schemas.URLS_KEY, schemas.URLS)
+        cluster = await self.settings(schemas.CLUSTER_KEY, schemas.CLUSTER) if urls["enable_templating"] else {}
+        values = {"issuer_id": issuer["id"], **{f"cluster_{name}": value for name, value in cluster.items()}}
+        return list(extensions.locations(urls, values))
+
+    async def crl_of(self, reference: str) -> bytes:
+        """Return an issuer's current CRL in DER, or nothing if it may not sign one."""
+        async with self._signing:
+            # The state is read first, so that a CRL is never older than the edition under which it is cached.
+            state, _ = await load(self.view, crl.STATE_KEY)
+            config, authority = await self.settings(schemas.CRL_KEY, schemas.CRL), await self.authority()
+            edition = crl.Edition.current(state, config, time.time())
+            if edition != self._edition:
+                self._edition, self._crls = edition, {}
+            issuer = crl.signer_for(authority, authority.issuer(reference))
+            if issuer is None:
+                return b""
+            name, key = issuer.record["id"], authority.keys[issuer.record["key_id"]].private
+            if name not in self._crls:
+                entries = [] if config["disable"] else await self._revocations(authority, issuer)
+                self._crls[name] = await asymmetric.using(key, lambda: crl.sign(issuer, key, edition, entries))
+            return self._crls[name]
+
+    async def _revocations(self, authority: Authority, issuer: Issuer) -> Collection[bytes]:
+        belongs, entries = crl.belongs_to(authority, issuer), {}
+        own = {entry.serial: entry.der for entry in crl.revoked_issuers(authority) if belongs(entry)}
+        with TimeSlicer() as rest:
+            async for page in self.view.scan(REVOKED):
+                for key in page:
+                    await rest()
+                    if key not in self._entries and (record := (await load(self.view, key))[0]):
+                        self._entries[key] = crl.Entry.of(record)
+                    if entry := self._entries.get(key):
+                        entries[key] = entry
+                        if belongs(entry):
+                            own[entry.serial] = entry.der
+        self._entries = entries
+        return own.values()

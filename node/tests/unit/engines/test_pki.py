@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The PKI engine through the request pipeline. tests/live/test_pki.py of the collection compares its roles with OpenBao's."""
+
+from __future__ import annotations
+
+import subprocess
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from holdfast.engines.asymmetric import private_bytes
+from holdfast.engines.pki.encoding import pem, serial_text
+from tests.mounts import Mounted
+
+HOUR = 3600
+
+
+def csr(key: Any = None, damaged: bool = False) -> str:
+    builder = x509.CertificateSigningRequestBuilder(x509.Name.from_rfc4514_string("CN=a.example.com"))
+    der = builder.sign(key or ec.generate_private_key(ec.SECP256R1()), hashes.SHA256()).public_bytes(Encoding.DER)
+    return pem("CERTIFICATE REQUEST", der.replace(b"a.example", b"b.example") if damaged else der)
+
+
+@pytest.fixture
+async def pki(leader: Any) -> Mounted:
+    mount = await Mounted.new(leader, "pki")
+    await mount.write("root/generate/internal", common_name="Root", key_type="ec", issuer_name="root", ttl="700h")
+    await mount.write("roles/web", allowed_domains="example.com", allow_subdomains=True, key_type="ec", ttl="1h")
+    return mount
+
+
+async def issue(pki: Mounted, above: str = "", **more: Any) -> Any:
+    return await pki.write(f"{above}issue/web", common_name="a.example.com", **more)
+
+
+async def crl(pki: Mounted, issuer: str = "default") -> Any:
+    return x509.load_pem_x509_crl((await pki.read(f"issuer/{issuer}/crl", token=""))["crl"].encode())
+
+
+async def revoked(pki: Mounted, issuer: str = "default") -> set[str]:
+    return {serial_text(entry.serial_number) for entry in await crl(pki, issuer)}
+
+
+@pytest.mark.parametrize(
+    ("key_type", "algorithm"), [("ec", ""), ("ed25519", ""), ("rsa", ""), ("rsa", "SHA384WithRSAPSS")]
+)
+async def test_openssl_accepts_the_chain_and_sees_revocations(
+    pki: Mounted, tmp_path: Path, key_type: str, algorithm: str
+) -> None:
+    async def verdict(leaf: Any) -> str:
+        lists = [(await crl(pki, name)).public_bytes(Encoding.PEM).decode() for name in ("root", "sub")]
+        (tmp_path / "trusted").write_text("\n".join([leaf["ca_chain"][1], *lists]))
+        (tmp_path / "sub").write_text(leaf["issuing_ca"])
+        command = ["openssl", "verify", "-x509_strict", "-crl_check_all", "-CAfile", "trusted", "-untrusted", "sub"]
+        done = subprocess.run(command, input=leaf["certificate"], cwd=tmp_path, capture_output=True, text=True)
+        return done.stdout + done.stderr
+
+    asked = await pki.write("intermediate/generate/internal", common_name="Sub", key_type=key_type)
+    signed = await pki.write("root/sign-intermediate", csr=asked["csr"], ttl="100h", max_path_length=0)
+    (name,) = (await pki.write("intermediate/set-signed", certificate=signed["certificate"]))["imported_issuers"]
+    await pki.write(f"issuer/{name}", issuer_name="sub", revocation_signature_algorithm=algorithm)
+    first, second = [await issue(pki, "issuer/sub/") for _ in range(2)]
+    assert await verdict(first) == "stdin: OK\n"
+    await pki.write("revoke", serial_number=first["serial_number"].replace(":", "").upper())
+    assert "0 depth lookup: certificate revoked" in await verdict(first)
+    assert (await verdict(second), await revoked(pki, "root")) == ("stdin: OK\n", set())
+    assert "max_path_length" in await pki.refusal("issuer/sub/sign-intermediate", csr=csr())
+    await pki.write("issuer/sub/revoke")
+    assert "1 depth lookup: certificate revoked" in await verdict(second)
+    assert "is revoked" in await pki.refusal("issuer/sub/sign/web", csr=csr())
+
+
+async def test_a_crl_is_renewed_without_a_write_and_its_number_rises(pki: Mounted, clocks: Any) -> None:
+    numbers = []
+    for hours in (0, 37, 500, 0):
+        clocks.passed += hours * HOUR
+        if not hours:
+            await pki.read("crl/rotate")
+        before, found = await pki.node.stored("logical/"), await crl(pki)
+        assert found.last_update_utc.timestamp() <= time.time() < found.next_update_utc.timestamp() - 35 * HOUR
+        assert await pki.node.stored("logical/") == before
+        numbers.append(found.extensions.get_extension_for_class(x509.CRLNumber).value.crl_number)
+    assert numbers == sorted(set(numbers))
+
+
+async def test_tidy_runs_by_default_and_keeps_unexpired_revocations(pki: Mounted, clocks: Any) -> None:
+    _, short, long = [(await issue(pki, ttl=ttl))["serial_number"] for ttl in ("1h", "1h", "200h")]
+    for serial in (short, long):
+        await pki.write("revoke", serial_number=serial)
+    for hours, certificates, revocations in ((70, 4, {short, long}), (13, 2, {long})):
+        clocks.passed += hours * HOUR
+        await pki.node.core.unsealed().mounts.periodic()
+        assert (len(await pki.keys("certs")), await revoked(pki)) == (certificates, revocations)
+    clocks.passed += 120 * HOUR
+    await pki.write("tidy", tidy_revoked_certs=True, safety_buffer=1)
+    assert ((await pki.read("tidy-status"))["revoked_cert_deleted_count"], await revoked(pki)) == (1, set())
+
+
+async def test_a_certificate_that_is_not_stored_can_be_revoked(pki: Mounted) -> None:
+    await pki.node.done("PATCH", "pki/roles/web", {"no_store": True})
+    before, leaf, other = await pki.node.stored("logical/"), await issue(pki), await issue(pki)
+    assert await pki.node.stored("logical/") == before
+    assert "not found" in await pki.refusal("revoke", serial_number=leaf["serial_number"])
+    assert "private_key" in await pki.refusal(
+        "revoke-with-key", certificate=leaf["certificate"], private_key=other["private_key"]
+    )
+    await pki.write("revoke-with-key", certificate=leaf["certificate"], private_key=leaf["private_key"])
+    assert await revoked(pki) == {leaf["serial_number"]}
+    assert (await pki.read(f"cert/{leaf['serial_number']}", token=""))["revocation_time"]
+
+
+async def test_a_revocation_outlasts_the_deletion_and_import_of_its_issuer(pki: Mounted) -> None:
+    leaf, other = await issue(pki), await issue(pki)
+    await pki.write("revoke", serial_number=leaf["serial_number"])
+    assert (await pki.node.call("DELETE", "pki/key/default"))[0] == 400
+    await pki.node.done("DELETE", "pki/issuer/root")
+    assert "no default issuer" in await pki.refusal("sign/web", csr=csr())
+    await pki.write("revoke", serial_number=other["serial_number"])
+    await pki.write(
+        "issuers/import/cert", pem_bundle="\ufeffsubject=Root\r\n" + leaf["issuing_ca"].replace("\n", " \r\n  ")
+    )
+    assert await revoked(pki) == {leaf["serial_number"], other["serial_number"]}
+
+
+async def test_a_leaf_outlives_its_issuer_only_if_that_allows_it(pki: Mounted) -> None:
+    assert "beyond the expiration" in await pki.refusal("sign/web", csr=csr(), ttl="750h")
+    for behavior, hours in (("truncate", 700), ("permit", 750)):
+        await pki.node.done("PATCH", "pki/issuer/root", {"leaf_not_after_behavior": behavior})
+        assert round(((await issue(pki, ttl="750h"))["expiration"] - time.time()) / HOUR) == hours
+
+
+@pytest.mark.parametrize(("team", "allowed"), [("a", True), ("b", False), ("*", False), ("", False)])
+async def test_an_identity_template_grants_only_its_own_value(pki: Mounted, team: str, allowed: bool) -> None:
+    flags = dict.fromkeys(("allowed_domains_template", "allow_glob_domains", "allow_bare_domains"), True)
+    await pki.write(
+        "roles/own", allowed_domains="{{identity.entity.metadata.team}}.example.com", key_type="any", ttl="1h", **flags
+    )
+    status, _ = await pki.node.call("POST", "pki/sign/own", {"csr": csr()}, await pki.token_of_entity(team=team))
+    assert status == (200 if allowed else 400)
+
+
+async def test_only_reads_of_public_paths_need_no_token(pki: Mounted) -> None:
+    await (await Mounted.new(pki.node, "kv")).write("ca", secret="value")
+    for token in ("", "expired", await pki.node.token_with('path "other" { capabilities = ["read"] }')):
+        for method, path, status in (
+            ("GET", "pki/ca/pem", 200),
+            ("LIST", "pki/issuers", 200),
+            ("POST", "pki/issuer/root/json", 403),
+            ("DELETE", "pki/issuer/root/pem", 403),
+            *(("GET", path, 403) for path in ("pki/issuer/root", "pki/crl/rotate", "pki/roles/ca", "kv/ca", "none/ca")),
+        ):
+            assert (await pki.node.call(method, path, token=token))[0] == status, (method, path)
+
+
+async def test_bad_input_is_refused_by_name_and_changes_nothing(pki: Mounted) -> None:
+    own = rsa.generate_private_key(65537, 2048).private_numbers()
+    wrong = rsa.RSAPrivateNumbers(own.p, own.q, own.d, own.dmp1 + 2, own.dmq1, own.iqmp, own.public_numbers)
+    leaf = await issue(pki)
+    cases: dict[str, list[tuple[str, Any]]] = {
+        "sign-verbatim": [
+            ("csr", text)
+            for text in (
+                "",
+                csr()[:-40],
+                csr(damaged=True),
+                leaf["certificate"],
+                csr(rsa.generate_private_key(65537, 1024)),
+            )
+        ],
+        "issue/web": [
+            ("common_name", "a\0.example.com"),
+            ("common_name", "a." * 200 + "example.com"),
+            ("alt_names", "a.example.com," * 1001),
+            ("ip_sans", "fe80::1%eth0"),
+            ("other_sans", "x"),
+            ("format", "p12"),
+            ("ttl", "-1h"),
+            ("not_after", "soon"),
+        ],
+        "roles/new": [
+            ("generate_lease", True),
+            ("allowed_future_names", "a"),
+            ("key_bits", 16384),
+            ("policy_identifiers", "[1]"),
+            ("allowed_ip_sans_cidr", "x"),
+            ("not_after_bound", "ttl"),
+        ],
+        "config/ca": [
+            ("pem_bundle", text)
+            for text in (
+                leaf["certificate"],
+                leaf["private_key"] + leaf["issuing_ca"][:-30],
+                private_bytes(wrong.private_key(unsafe_skip_rsa_key_validation=True)).decode(),
+            )
+        ],
+        "root/generate/existing": [("issuer_name", "root"), ("common_name", ""), ("permitted_ip_ranges", "x")],
+        "config/urls": [("ocsp_servers", "http://a"), ("crl_distribution_points", "crl")],
+        "config/crl": [("enable_delta", True), ("expiry", "0")],
+        "issuer/root": [("usage", "all"), ("revocation_signature_algorithm", "Ed25519")],
+        "revoke": [("serial_number", "../config"), ("certificate", csr())],
+    }
+    before = await pki.node.stored("logical/")
+    for path, listed in cases.items():
+        for field, value in listed:
+            assert field in await pki.refusal(path, **{"common_name": "a.example.com", field: value})
+    assert await pki.node.stored("logical/") == before
