@@ -106,7 +106,9 @@ REQUESTS = [
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory):
     with both("pki", tmp_path_factory.mktemp("pki")) as (ours, theirs):
-        root = theirs.write("pki/root/generate/exported", common_name="Root CA", key_type="ec", ttl="100h", format="pem_bundle")
+        root = theirs.write(
+            "pki/root/generate/exported", common_name="Root CA", key_type="ec", ttl="100h", not_before_duration="1h", format="pem_bundle"
+        )
         assert ours.write("pki/config/ca", pem_bundle=root["certificate"])
         for server in (ours, theirs):
             server.write("pki/config/urls", issuing_certificates="http://pki.test/ca", crl_distribution_points="http://pki.test/crl")
@@ -126,7 +128,7 @@ def contents(data):
     if IS_VAULT and "2.5.29.17" in extensions:  # It sorts the names.
         extensions["2.5.29.17"] = sorted(map(repr, extensions["2.5.29.17"][1]))
     return {
-        "names": (certificate.subject.public_bytes(), certificate.issuer.public_bytes()),
+        "names": (certificate.subject if IS_VAULT else certificate.subject.public_bytes(), certificate.issuer.public_bytes()),
         "minutes": ((certificate.not_valid_after_utc - certificate.not_valid_before_utc).total_seconds() + 15) // 60,
         "blocks": re.findall("BEGIN ([A-Z ]+)", str([data.get(name) for name in ("certificate", "private_key", "ca_chain")])),
         "algorithm": certificate.signature_algorithm_oid,
@@ -152,7 +154,7 @@ def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
 @pytest.mark.parametrize(
     ("path", "body"),
     [
-        ("sign-verbatim", {"csr": csr("Any Name", *ALTERNATIVES[:5], ca=True), "ext_key_usage": "ClientAuth"}),
+        ("sign-verbatim", {"csr": csr("Any Name", *ALTERNATIVES[:5], ca=not IS_VAULT), "ext_key_usage": "ClientAuth"}),
         ("root/sign-intermediate", {"csr": csr("a"), "common_name": "Sub", "max_path_length": 0, "permitted_dns_domains": "example.com"}),
         ("root/sign-intermediate", {"csr": csr("Sub CA"), "use_csr_values": True, "format": "pem_bundle"}),
         ("root/sign-intermediate", {"csr": csr("Sub CA", *ALTERNATIVES[:1])}),

@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""OpenSSH's public keys and certificates. This module does no I/O.
+
+Certificates are encoded here, because the library's builder cannot sign with rsa-sha2-256, which is OpenBao's default.
+"""
+
+from __future__ import annotations
+
+import base64
+import secrets
+import struct
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
+from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_ssh_public_key
+
+from holdfast.engines.asymmetric import PrivateKey, PublicKey, checked_public, reading
+from holdfast.logical.response import ApiError
+
+# The type and size of a key, by its name in SSH.
+KEY_TYPES = {
+    "ssh-rsa": ("rsa", 0),
+    "ssh-ed25519": ("ed25519", 0),
+    **{f"ecdsa-sha2-nistp{bits}": ("ec", bits) for bits in (256, 384, 521)},
+}
+CERTIFICATE_TYPES = {"user": 1, "host": 2}
+_CURVE_HASHES = {256: hashes.SHA256(), 384: hashes.SHA384(), 521: hashes.SHA512()}
+
+
+@dataclass(frozen=True, slots=True)
+class SshKey:
+    """A public key, with the name of its type and its encoding in SSH."""
+
+    key: PublicKey
+    name: str
+    blob: bytes
+
+    @classmethod
+    def of(cls, key: PublicKey) -> SshKey:
+        """Encode a key. Raises ApiError 400 for a curve that SSH lacks."""
+        with reading("key_bits", "an EC key with 256, 384 or 521 bits"):
+            name, encoded = key.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).split()
+        return cls(key, name.decode(), base64.b64decode(encoded))
+
+    @classmethod
+    def parse(cls, text: str) -> SshKey:
+        """Parse the field `public_key`, which is the line of a .pub file or its base64 part. Raises ApiError 400."""
+        with reading("public_key", "an RSA, ECDSA or Ed25519 key as in a .pub file"):
+            encoded = text.split(None, 2)[:2][-1]
+            blob = base64.b64decode(encoded, validate=True)
+            name = blob[4 : 4 + int.from_bytes(blob[:4])].decode()
+            if name.startswith("sk-"):  # The library would load it as a plain key.
+                raise ApiError(400, "invalid public_key: hardware keys (sk-) are not supported")
+            if name not in KEY_TYPES:
+                raise ValueError
+            return cls.of(checked_public(load_ssh_public_key(f"{name} {encoded}".encode()), "public_key"))
+
+    @property
+    def line(self) -> str:
+        """Return the key as a line of authorized_keys."""
+        return f"{self.name} {base64.b64encode(self.blob).decode()}\n"
+
+
+@dataclass(frozen=True, slots=True)
+class Certificate:
+    """The contents of a certificate. `start` and `end` are Unix times."""
+
+    subject: SshKey
+    kind: str
+    key_id: str
+    principals: Sequence[str]
+    start: int
+    end: int
+    options: Mapping[str, str]
+    extensions: Mapping[str, str]
+    serial: int = field(default_factory=lambda: secrets.randbits(64))
+
+
+class Signer:
+    """The key of a CA."""
+
+    def __init__(self, key: PrivateKey) -> None:
+        self.key, self.public = key, SshKey.of(key.public_key())
+
+    def sign(self, certificate: Certificate, algorithm: str) -> str:
+        """Return the line of a certificate file. `algorithm` matters only for an RSA key."""
+        subject = certificate.subject
+        name = f"{subject.name}-cert-v01@openssh.com"
+        body = b"".join(
+            [
+                _strings(name, secrets.token_bytes(32)),
+                subject.blob.removeprefix(_strings(subject.name)),
+                struct.pack(">QI", certificate.serial, CERTIFICATE_TYPES[certificate.kind]),
+                _strings(certificate.key_id, _strings(*certificate.principals)),
+                struct.pack(">QQ", certificate.start, certificate.end),
+                _strings(_pairs(certificate.options), _pairs(certificate.extensions), b"", self.public.blob),
+            ]
+        )
+        return f"{name} {base64.b64encode(body + _strings(self._signature(body, algorithm))).decode()}\n"
+
+    def _signature(self, body: bytes, algorithm: str) -> bytes:
+        key = self.key
+        if isinstance(key, rsa.RSAPrivateKey):
+            digest = hashes.SHA512() if algorithm == "rsa-sha2-512" else hashes.SHA256()
+            return _strings(f"rsa-sha2-{digest.digest_size * 8}", key.sign(body, padding.PKCS1v15(), digest))
+        if isinstance(key, ec.EllipticCurvePrivateKey):
+            numbers = decode_dss_signature(key.sign(body, ec.ECDSA(_CURVE_HASHES[key.key_size])))
+            return _strings(self.public.name, _strings(*(one.to_bytes(one.bit_length() // 8 + 1) for one in numbers)))
+        return _strings(self.public.name, key.sign(body))
+
+
+def _strings(*values: str | bytes) -> bytes:
+    encoded = [value.encode() if isinstance(value, str) else value for value in values]
+    return b"".join([len(value).to_bytes(4) + value for value in encoded])
+
+
+def _pairs(options: Mapping[str, str]) -> bytes:
+    return b"".join([_strings(name, value and _strings(value)) for name, value in sorted(options.items())])
