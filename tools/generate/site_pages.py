@@ -75,6 +75,9 @@ NAVIGATION = {
     "Use": [
         "docs/configure",
         "docs/kv",
+        "docs/pki",
+        "docs/ssh",
+        "docs/transit",
         "docs/auth-methods",
         "docs/identity",
         "docs/single-sign-on",

@@ -3,52 +3,18 @@
 
 from __future__ import annotations
 
-import base64
-import secrets
-
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
 from holdfast.core.router import Route
-from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import ApiError, Operation, Response
-
-_DEFAULT_BYTES, _MAX_BYTES = 32, 128 * 1024
-_SOURCES = ("platform", "seal", "all")
+from holdfast.logical import random_bytes
+from holdfast.logical.response import Operation, Response
 
 
 async def _random(_: HoldfastCore, request: Request) -> Response:
-    source, in_path = request.params.get("source", "platform"), request.params.get("urlbytes")
-    if in_path is None and source not in _SOURCES:  # A single path segment is either the source or the number.
-        source, in_path = "platform", source
-    count = fields.integer(request.data if in_path is None else {"bytes": in_path}, "bytes", _DEFAULT_BYTES)
-    if count < 1:
-        raise ApiError(400, "'bytes' cannot be less than 1")
-    if count > _MAX_BYTES:
-        raise ApiError(400, f"'bytes' should be less than {_MAX_BYTES}")
-    encoding = fields.string(request.data, "format", "base64")
-    if encoding not in ("hex", "base64"):
-        raise ApiError(400, f'unsupported encoding format "{encoding}"; must be "hex" or "base64"')
-    if source not in _SOURCES:
-        raise ApiError(400, f'unsupported entropy source "{source}"; must be "platform" or "seal", or "all"')
-    value = secrets.token_bytes(count)
-    return Response(
-        {"random_bytes": value.hex() if encoding == "hex" else base64.b64encode(value).decode()},
-        warnings=["no seal/entropy augmentation available, using platform entropy source"]
-        if source == "seal"
-        else None,
-    )
+    return random_bytes.respond(request.params, request.data)
 
 
 ROUTES = tuple(
-    Route(
-        "sys/tools/random" + rest,
-        {Operation.UPDATE: _random},
-        "Generate random bytes. The path may end in the source, the number of bytes, or both.",
-        parameters=(
-            Parameter("bytes", "int", f"The number of bytes; {_DEFAULT_BYTES} by default."),
-            Parameter("format", help="base64, the default, or hex."),
-        ),
-    )
-    for rest in ("", "/:source", "/:source/:urlbytes")
+    Route(f"sys/tools/{path}", {Operation.UPDATE: _random}, random_bytes.SUMMARY, parameters=random_bytes.PARAMETERS)
+    for path in random_bytes.PATHS
 )

@@ -6,6 +6,8 @@ from __future__ import annotations
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv import Kv
 from holdfast.engines.pki.paths import Pki
+from holdfast.engines.ssh.paths import Ssh
+from holdfast.engines.transit.paths import Transit
 from holdfast.framework.backend import BackendType
 
 ENGINES: dict[str, type[BackendType]] = {
@@ -14,4 +16,6 @@ ENGINES: dict[str, type[BackendType]] = {
     "kv-v2": Kv,
     "cubbyhole": Cubbyhole,
     "pki": Pki,
+    "ssh": Ssh,
+    "transit": Transit,
 }

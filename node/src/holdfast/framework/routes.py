@@ -14,7 +14,7 @@ from holdfast.logical.response import Operation, Response, denied
 
 READ, UPDATE, PATCH = Operation.READ, Operation.UPDATE, Operation.PATCH
 DELETE, LIST, SCAN = Operation.DELETE, Operation.LIST, Operation.SCAN
-_NAME = r"\w[\w.-]*+(?<=\w)"  # OpenBao's pattern for role names and usernames.
+NAME = r"\w[\w.-]*+(?<=\w)"  # OpenBao's pattern for role names and usernames.
 NO_PARAMS: Mapping[str, str] = {}
 
 
@@ -104,7 +104,7 @@ class Routes:
 
 def _expression(row: MountRoute) -> re.Pattern[str]:
     listed = LIST in row.handlers
-    named = re.sub(r":(\w+)", lambda found: f"(?P<{found[1]}>{_NAME})", row.path)
+    named = re.sub(r":(\w+)", lambda found: f"(?P<{found[1]}>{NAME})", row.path)
     if "*" in row.path:
         return re.compile(re.sub(r"\*(\w+)$", r"(?P<\1>.*)" if listed else r"(?P<\1>.+)", named), re.ASCII | re.DOTALL)
     return re.compile(named + ("/?" if listed else ""), re.ASCII)

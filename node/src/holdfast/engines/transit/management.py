@@ -1,0 +1,248 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The paths that create, read, change, export and delete transit keys."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+from collections.abc import Callable, Iterable
+from datetime import datetime
+
+from holdfast.engines import asymmetric
+from holdfast.engines.key_engine import KeyEngine, list_route
+from holdfast.engines.transit import keys, versions
+from holdfast.engines.transit.keys import ARCHIVE_PREFIX, POLICY_PREFIX, SETTINGS, Key
+from holdfast.engines.transit.operations import MAX_INPUT_BYTES, binary
+from holdfast.engines.transit.versions import Version
+from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.framework.records import Record, encode, load
+from holdfast.framework.routes import DELETE, NAME, READ, UPDATE, MountRequest, MountRoute
+from holdfast.logical import fields
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError, Response
+from holdfast.storage import types
+from holdfast.storage.types import ABSENT, PreconditionFailed
+
+_NOT_FOUND = "encryption key not found"
+
+
+async def find(engine: KeyEngine, name: str) -> Key | None:
+    """Return a key for its use, or None."""
+    return await engine.cached(POLICY_PREFIX + name, Key)
+
+
+async def existing(engine: KeyEngine, name: str) -> Key:
+    """Return a key for its use. Raises ApiError 400 if there is none."""
+    if (key := await find(engine, name)) is None:
+        raise ApiError(400, _NOT_FOUND)
+    return key
+
+
+async def generated(request: MountRequest) -> Key:
+    """Return the key that a request asks for. It is not stored yet."""
+    kind = keys.requested_type(request.data)
+    key = Key.new(request.params["name"], kind, {1: await versions.generate(kind, request.sender.gone)})
+    key.configure(request.data)
+    return key
+
+
+async def add(engine: KeyEngine, key: Key) -> bool:
+    """Store a new key, and return False if its name has been taken in the meantime."""
+    try:
+        await engine.view.transaction({POLICY_PREFIX + key.record["name"]: ABSENT}, key.entries(key.record["name"]))
+    except PreconditionFailed:
+        return False
+    return True
+
+
+async def _with_archive(engine: KeyEngine, name: str) -> tuple[Key, types.Version]:
+    while True:
+        record, version = await load(engine.view, POLICY_PREFIX + name)
+        archive, _ = await load(engine.view, ARCHIVE_PREFIX + name)
+        if record is None:
+            raise ApiError(400, _NOT_FOUND)
+        if version == await engine.view.version(POLICY_PREFIX + name):
+            return Key(record, archive), version
+
+
+async def _change(engine: KeyEngine, name: str, change: Callable[[Key], None]) -> Key:
+    async def attempt() -> Key:
+        key, version = await _with_archive(engine, name)
+        change(key)
+        await engine.view.transaction({POLICY_PREFIX + name: version}, key.entries(name))
+        return key
+
+    return await engine.exclusively(attempt)
+
+
+async def rotate(engine: KeyEngine, name: str) -> Key:
+    """Add a version to a key."""
+    kind = (await existing(engine, name)).kind
+    version = await versions.generate(kind)
+    return await _change(engine, name, lambda key: key.add(kind, version))
+
+
+async def _by_number(listed: Iterable[Version], show: Callable[[Version], object]) -> Record:
+    found = {}
+    with TimeSlicer() as rest:
+        for version in listed:
+            found[str(version.number)] = show(version)
+            await rest()
+    return found
+
+
+async def _shown(key: Key, *warnings: str) -> Response:
+    return Response(
+        key.shown() | {"keys": await _by_number(key.usable, Version.shown)}, warnings=list(warnings) or None
+    )
+
+
+async def _read(engine: KeyEngine, request: MountRequest) -> Response | None:
+    key = await find(engine, request.params["name"])
+    return await _shown(key) if key else None
+
+
+async def _create(engine: KeyEngine, request: MountRequest) -> Response:
+    name = request.params["name"]
+    keys.requested_type(request.data)
+    if not await find(engine, name) and await add(engine, key := await generated(request)):
+        return await _shown(key)
+    return await _shown(await existing(engine, name), f"key {name} already existed")
+
+
+async def _delete(engine: KeyEngine, request: MountRequest) -> None:
+    name = request.params["name"]
+
+    async def attempt() -> None:
+        key, version = await _with_archive(engine, name)
+        if not key.record.get("deletion_allowed"):
+            raise ApiError(400, f"deletion is not allowed for this key; set deletion_allowed in keys/{name}/config")
+        await engine.delete({POLICY_PREFIX + name: version}, POLICY_PREFIX + name, ARCHIVE_PREFIX + name)
+
+    await engine.exclusively(attempt)
+
+
+async def _rotate(engine: KeyEngine, request: MountRequest) -> Response:
+    return await _shown(await rotate(engine, request.params["name"]))
+
+
+async def _configure(engine: KeyEngine, request: MountRequest) -> Response:
+    return await _shown(await _change(engine, request.params["name"], lambda key: key.configure(request.data)))
+
+
+async def _trim(engine: KeyEngine, request: MountRequest) -> Response:
+    first = fields.natural(request.data, "min_available_version")
+    return await _shown(await _change(engine, request.params["name"], lambda key: key.trim(first)))
+
+
+async def _export(engine: KeyEngine, request: MountRequest) -> Response | None:
+    key, use, asked = await find(engine, request.params["name"]), request.params["use"], request.params.get("version")
+    if key is None:
+        return None
+    uses = {
+        "encryption-key": key.kind.encrypts,
+        "signing-key": key.kind.signs,
+        "public-key": key.kind.signs,
+        "hmac-key": True,
+    }
+    if not uses.get(use):
+        raise ApiError(400, f"invalid export type: this key has {', '.join(name for name in uses if uses[name])}")
+    if use != "public-key" and not key.record.get("exportable"):
+        raise ApiError(400, "private key material is not exportable")
+    if fields.string(request.data, "format"):
+        raise ApiError(400, "format is not supported; leave it out")
+    wanted = str(key.latest) if asked == "latest" else asked and asked.removeprefix("v")
+    listed = [one for one in key.usable if wanted in (None, str(one.number))]
+    if not listed:
+        raise ApiError(400, "invalid version: it does not exist, or is below min_decryption_version")
+    found = await _by_number(listed, lambda version: version.exported(use))
+    return Response({"name": key.record["name"], "type": key.kind.name, "keys": found})
+
+
+async def _backup(engine: KeyEngine, request: MountRequest) -> Response:
+    policy, archive = (await _with_archive(engine, request.params["name"]))[0].records()
+    for setting, refused in (("exportable", "exporting"), ("allow_plaintext_backup", "plaintext backup")):
+        if not policy.get(setting):  # Clients expect OpenBao's status.
+            raise ApiError(500, f"{refused} is disallowed on the policy; set {setting} in the key's config")
+    return Response({"backup": versions.to_base64(encode({"policy": policy, "archived_keys": archive}))})
+
+
+async def _restore(engine: KeyEngine, request: MountRequest) -> None:
+    with asymmetric.reading("backup", "the result of the path backup"):
+        try:
+            key = await _from_backup(json.loads(binary(request.data, "backup")), request.params.get("name"))
+        except AttributeError:
+            raise ValueError from None
+        entries = key.entries(key.record["name"])
+    if fields.boolean(request.data, "force"):
+        await engine.view.transaction({}, entries)
+    elif not await add(engine, key):
+        raise ApiError(400, f'key "{key.record["name"]}" already exists; choose another name, or set force')
+
+
+async def _from_backup(backup: Record, name: str | None) -> Key:
+    """Return the key in a backup, after using each of its versions once."""
+    if problem := keys.problem(backup["policy"]):
+        raise ApiError(400, f"invalid backup: {problem}")
+    given = Key(backup["policy"], backup["archived_keys"])
+    for version in given.versions.values():
+        await asyncio.sleep(0)
+        if given.kind.signs:
+            await asymmetric.check_private(version.private, "backup")
+        else:
+            version.cipher.encrypt(bytes(12), b"", b"")
+        version.exported("hmac-key")
+        version.record["creation_time"] = int(datetime.fromisoformat(version.record["time"]).timestamp())
+    key = Key.new(name or given.record["name"], given.kind, {at: one.record for at, one in given.versions.items()})
+    if not re.fullmatch(NAME, key.record["name"], re.ASCII):
+        raise ValueError
+    key.configure(SETTINGS.shown(given.record))
+    return key
+
+
+NEW_KEY = (
+    Parameter("type", help=f"The type of a new key: {', '.join(kind.name for kind in versions.TYPES)}."),
+    Parameter("convergent_encryption", "bool", "Not supported."),
+)
+_CREATION = (
+    *NEW_KEY,
+    *(one for one in SETTINGS.parameters if one.name in keys.AT_CREATION),
+    Parameter("derived", "bool", "Not supported."),
+    Parameter("key_size", "int", "Not supported."),
+)
+_RESTORE = (
+    Parameter("backup", help="The backup.", longest=2 * MAX_INPUT_BYTES),
+    Parameter("force", "bool", "Replace a key that exists."),
+)
+ROUTES = (
+    list_route("keys", POLICY_PREFIX, "List the keys."),
+    MountRoute(
+        "keys/:name",
+        {READ: _read, UPDATE: _create, DELETE: _delete},
+        "Describe, create or delete a key.",
+        parameters=_CREATION,
+    ),
+    MountRoute("keys/:name/rotate", {UPDATE: _rotate}, "Add a version to a key."),
+    MountRoute("keys/:name/config", {UPDATE: _configure}, "Change a key's settings.", parameters=SETTINGS.parameters),
+    MountRoute(
+        "keys/:name/trim",
+        {UPDATE: _trim},
+        "Remove old versions for good.",
+        parameters=(Parameter("min_available_version", "int", "The oldest version to keep."),),
+    ),
+    *(
+        MountRoute(
+            f"export/:use/:name{rest}",
+            {READ: _export},
+            "Export the encryption-key, signing-key, hmac-key or public-key.",
+            parameters=(Parameter("format", help="Not supported."),),
+        )
+        for rest in ("", "/:version")
+    ),
+    MountRoute("backup/:name", {READ: _backup}, "Export a key with all of its versions and settings, unencrypted."),
+    *(
+        MountRoute(path, {UPDATE: _restore}, "Restore a key from a backup.", parameters=_RESTORE)
+        for path in ("restore", "restore/:name")
+    ),
+)

@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The `transit` mount type, and the paths that use a key on one input or on a batch."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import time
+from collections.abc import Callable, Mapping
+from functools import partial
+
+from holdfast.engines import asymmetric
+from holdfast.engines.key_engine import KeyEngine, always, left_out, settings_route
+from holdfast.engines.transit import management, operations
+from holdfast.engines.transit.keys import POLICY_PREFIX, Key
+from holdfast.engines.transit.operations import MAX_INPUT_BYTES, Item
+from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.framework.records import Record
+from holdfast.framework.routes import UPDATE, MountRequest, MountRoute, Routes
+from holdfast.framework.schema import Schema, flag
+from holdfast.logical import fields, random_bytes
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError, Response
+from holdfast.storage.types import EntryTooLarge
+
+CONFIG_KEY = "config/keys"
+_CONFIG = Schema(flag("disable_upsert", "Do not let encrypt create a missing key."))
+_MAX_BATCH = 1000
+# The fields that each entry of a batch has for itself. All others are the request's, where a policy can limit them.
+_OWN = ("plaintext", "ciphertext", "input", "signature", "hmac", "associated_data", "nonce")
+_CIPHERS = (operations.encrypt, operations.decrypt, operations.rewrap)
+Operation = Callable[[Key, Item], Record]
+
+log = logging.getLogger("holdfast.transit")
+
+
+async def _apply(operation: Operation, key: Key, item: Item) -> Record:
+    if key.kind.family != "rsa":
+        return operation(key, item)
+    return await asymmetric.using(key.versions[key.latest].private, partial(operation, key, item))
+
+
+async def _respond(operation: Operation, key: Key, request: MountRequest) -> Response:
+    data = {**request.data, **request.params}
+    if (batch := data.get("batch_input")) is None:
+        return Response(await _apply(operation, key, data))
+    if (
+        not isinstance(batch, list)
+        or not 0 < len(batch) <= _MAX_BATCH
+        or not all(isinstance(one, dict) for one in batch)
+    ):
+        raise ApiError(400, f"invalid batch_input: expected a list of 1 to {_MAX_BATCH} objects")
+    partly = fields.integer(data, "partial_failure_response_code") or 400
+    if not 200 <= partly < 600 or partly in (204, 304):
+        raise ApiError(400, "invalid partial_failure_response_code: expected the status of a response with a body")
+    results = []
+    with TimeSlicer() as rest:
+        for entry in batch:
+            item = data | {name: entry.get(name) for name in _OWN}
+            if operation in _CIPHERS and "key_version" in entry:
+                item["key_version"] = entry["key_version"]
+            try:
+                result = await _apply(operation, key, item)
+            except ApiError as error:
+                result = {"error": str(error), **({"valid": False} if operation is operations.verify else {})}
+            results.append(result | {"reference": fields.string(entry, "reference")})
+            await rest()
+    failed = sum("error" in result for result in results) if operation in _CIPHERS[:2] else 0  # As in OpenBao.
+    return Response({"batch_results": results}, status=400 if failed == len(batch) else partly if failed else None)
+
+
+async def _use(operation: Operation, engine: KeyEngine, request: MountRequest) -> Response:
+    return await _respond(operation, await management.existing(engine, request.params["name"]), request)
+
+
+async def _encrypt(engine: KeyEngine, request: MountRequest) -> Response:
+    while not (key := await management.find(engine, request.params["name"])):
+        request.check_exists(False)
+        if (await engine.settings(CONFIG_KEY, _CONFIG))["disable_upsert"]:
+            raise ApiError(400, "encryption key not found")
+        key = await management.generated(request)
+        response = await _respond(operations.encrypt, key, request)
+        if any(one.get("context") for one in request.data.get("batch_input") or [request.data]):
+            raise ApiError(400, "context would create a derived key, which is not supported; use associated_data")
+        results = (response.data or {}).get("batch_results")
+        if (results and all("error" in one for one in results)) or await management.add(engine, key):
+            return response
+    request.check_exists(True)
+    return await _respond(operations.encrypt, key, request)
+
+
+async def _has_key(engine: KeyEngine, params: Mapping[str, str]) -> bool:
+    return await management.find(engine, params["name"]) is not None
+
+
+async def _hash(_: KeyEngine, request: MountRequest) -> Response:
+    return Response(operations.digest({**request.data, **request.params}))
+
+
+async def _random(_: KeyEngine, request: MountRequest) -> Response:
+    return random_bytes.respond(request.params, request.data)
+
+
+def _binary(name: str, about: str) -> Parameter:
+    return Parameter(name, help=about, longest=2 * MAX_INPUT_BYTES)
+
+
+_BATCH = (
+    Parameter("batch_input", "[]map", "Several inputs, each with an optional reference.", longest=4 * MAX_INPUT_BYTES),
+    Parameter("partial_failure_response_code", "int", "The status if some of them cannot be encrypted or decrypted."),
+)
+_VERSION = Parameter("key_version", "int", "The version of the key; the newest by default.")
+_CONTEXT = Parameter("context", help="Has no effect, because no key is derived.")
+_CIPHER = (
+    _VERSION,
+    _CONTEXT,
+    _binary("associated_data", "Data in base64 that must be the same for decryption."),
+    Parameter("nonce", help="Not supported."),
+    Parameter("padding_scheme", help="For RSA, only oaep."),
+)
+_CIPHERTEXT = (_binary("ciphertext", "The result of encrypt."), *_CIPHER, *_BATCH)
+_INPUT = (_binary("input", "The data in base64."), Parameter("algorithm", help="The hash; sha2-256 by default."))
+_SIGNATURE = (
+    _INPUT[0],
+    Parameter("hash_algorithm", help="The hash; sha2-256 by default."),
+    Parameter("algorithm", help="Its former name.", same_as="hash_algorithm"),
+    Parameter("prehashed", "bool", "The input is already a hash."),
+    Parameter("signature_algorithm", help="For RSA: pss, the default, or pkcs1v15."),
+    Parameter("salt_length", help="For PSS: auto, hash, or a number of bytes."),
+    Parameter("marshaling_algorithm", help="asn1, the default, or jws."),
+    _CONTEXT,
+    *_BATCH,
+)
+_PROOFS = (Parameter("signature", help="The result of sign."), Parameter("hmac", help="The result of hmac."))
+_USES = (
+    ("decrypt/:name", operations.decrypt, "Decrypt data.", _CIPHERTEXT),
+    ("rewrap/:name", operations.rewrap, "Encrypt data again with a newer version, without revealing it.", _CIPHERTEXT),
+    (
+        "datakey/:output/:name",
+        operations.data_key,
+        "Generate and encrypt a key. The output is wrapped, or plaintext to get the key itself too.",
+        (*_CIPHER, Parameter("bits", "int", "Its size: 128, 256 or 512.")),
+    ),
+    ("hmac/:name hmac/:name/:urlalgorithm", operations.mac, "Compute an HMAC.", (*_INPUT, _VERSION, *_BATCH)),
+    ("sign/:name sign/:name/:urlalgorithm", operations.sign, "Sign data.", (*_SIGNATURE, _VERSION)),
+    (
+        "verify/:name verify/:name/:urlalgorithm",
+        operations.verify,
+        "Check a signature or HMAC.",
+        (*_SIGNATURE, *_PROOFS),
+    ),
+)
+
+
+class Transit(KeyEngine):
+    """Encryption and signatures as a service."""
+
+    kind = "transit"
+
+    async def periodic(self) -> None:
+        """Rotate the keys whose auto_rotate_period has passed."""
+        with TimeSlicer() as rest:
+            for name in await self.view.list(POLICY_PREFIX):
+                await rest()
+                if (key := await management.find(self, name)) and key.is_due(time.time()):
+                    try:
+                        with contextlib.suppress(ApiError):  # It has just been deleted, or the next run tries again.
+                            await management.rotate(self, name)
+                    except EntryTooLarge:
+                        log.warning("the transit key %s has too many versions to be rotated; trim it", name)
+
+    routes = Routes(
+        *management.ROUTES,
+        MountRoute(
+            "encrypt/:name",
+            {UPDATE: _encrypt},
+            "Encrypt data. With the capability create, this also creates a missing key.",
+            parameters=(_binary("plaintext", "The data in base64."), *_CIPHER, *_BATCH, *management.NEW_KEY),
+            exists=lambda engine, request: _has_key(engine, request.params),
+            stateless=_has_key,
+        ),
+        *(
+            MountRoute(path, {UPDATE: partial(_use, operation)}, summary, parameters=parameters, stateless=always)
+            for paths, operation, summary, parameters in _USES
+            for path in paths.split()
+        ),
+        *(
+            MountRoute(
+                path,
+                {UPDATE: _hash},
+                "Hash data.",
+                parameters=(*_INPUT, Parameter("format", help="hex or base64.")),
+                stateless=always,
+            )
+            for path in ("hash", "hash/:urlalgorithm")
+        ),
+        *(
+            MountRoute(
+                path, {UPDATE: _random}, random_bytes.SUMMARY, parameters=random_bytes.PARAMETERS, stateless=always
+            )
+            for path in random_bytes.PATHS
+        ),
+        settings_route(CONFIG_KEY, CONFIG_KEY, _CONFIG, "Read or change the settings for all keys."),
+        *left_out(
+            "holdfast cannot import keys",
+            "wrapping_key",
+            "keys/:name/import",
+            "keys/:name/import_version",
+            "byok-export/*path",
+        ),
+    )
