@@ -322,4 +322,5 @@ else
 	$(BIN)/python -m bench.conversion
 	$(BIN)/python -m bench.scheduled_snapshots
 	$(BIN)/python -m bench.recovery
+	$(BIN)/python -m bench.engines
 endif

@@ -87,8 +87,12 @@ def secret(path: str) -> dict[str, object]:
 
 def lua(token: str, path: str, write: bool, keys: int = KEYS) -> str:
     """Return a wrk script that reads or writes the secrets 0 to `keys` - 1 under `path`, in a scattered order."""
-    body = json.dumps(secret(path))
-    method = "POST" if write else "GET"
+    return repeating(token, f'"/v1/{path}" .. (n * 7919 % {keys})', secret(path) if write else None)
+
+
+def repeating(token: str, path: str, body: object) -> str:
+    """Return a wrk script that reads `path`, or writes `body` to it. `path` is Lua, in which n counts the requests."""
+    method, content = ("POST", f"[==[{json.dumps(body)}]==]") if body else ("GET", "nil")
     return f"""
 local ffi = require("ffi")
 ffi.cdef("typedef struct {{ long seconds, nanoseconds; }} moment; int clock_gettime(int clock, moment *found);")
@@ -107,8 +111,8 @@ request = function()
     if began == 0 then began = last end
     if warm == 0 and last - began >= {WARM_UP} then warm, began = n, last end
   end
-  local path = "/v1/{path}" .. (n * 7919 % {keys})
-  return wrk.format("{method}", path, {{["X-Vault-Token"] = "{token}"}}, {f"'{body}'" if write else "nil"})
+  local path = {path}
+  return wrk.format("{method}", path, {{["X-Vault-Token"] = "{token}"}}, {content})
 end
 done = function()
   local thread, rate = all[1], 0

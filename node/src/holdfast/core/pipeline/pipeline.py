@@ -306,21 +306,22 @@ class Pipeline:
             return False
         if client.entry.num_uses if client else route.maybe_public is None:
             return False
-        if request.operation is Operation.UPDATE and route.mounted:
-            mount, mount_route, params = self.core.unsealed().mounts.locate(request.path)
-            try:  # If the answer is out of date, the write fails here, and is then forwarded.
-                if not (
-                    mount
-                    and mount_route
-                    and mount_route.stateless
-                    and await mount_route.stateless(mount.engine, params)
-                ):
-                    return False
-            except (StorageError, BarrierError):
-                return False
-        elif request.operation not in _STORAGE_READS:
+        is_write = request.operation is Operation.UPDATE and route.mounted
+        if request.operation in _STORAGE_READS or (is_write and await self._stores_nothing(request.path)):
+            return route.standby_readable(self.core, request)
+        return False
+
+    async def _stores_nothing(self, path: str) -> bool:
+        """Return whether a write needs no leader. If that is out of date, its commit fails, and it is then forwarded."""
+        mount, mount_route, params = self.core.unsealed().mounts.locate(path)
+        if mount is None:  # A standby loads new mounts only when it needs them.
+            mount, mount_route, params = (await self.core.following()).mounts.locate(path)
+        if mount is None or mount_route is None or mount_route.stateless is None:
             return False
-        return route.standby_readable(self.core, request)
+        try:
+            return await mount_route.stateless(mount.engine, params)
+        except (StorageError, BarrierError):
+            return False
 
     async def _handle(self, request: Request, route: Route) -> Response | None:
         """Run the route's handler, then filter, annotate and wrap its response."""
