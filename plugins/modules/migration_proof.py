@@ -18,9 +18,12 @@ description:
     Times may differ by less than a second.
   - Between Vault and OpenBao it also compares quotas, OIDC and MFA settings, and every configuration, role and key that the built-in
     types of mounts declare. It never reads a path that issues credentials.
+  - With holdfast on either side, it compares the issuers, keys, roles, settings, certificates and revocations of PKI, SSH and transit
+    mounts. Each issuer must serve its CRL, and each transit key must accept ciphertexts, signatures and HMACs that the old cluster has
+    made. For a move to holdfast, give O(report) in both states.
   - A field that only the old cluster returns is a difference, unless it has its default value.
   - If M(holdfast.raft.migration_canaries) ran before the recording, the comparison also logs in with the canaries.
-  - Use the same token in both states. It must be allowed to read everything, as a root token is.
+  - Use the same token in both states. It must be allowed to read everything and to use the transit keys, as a root token is.
 notes:
   - The API does not show passwords, private keys, deleted versions, leases or the cubbyholes of other tokens, so they are not compared.
   - A token that expires before the comparison is not a difference. Its child tokens are, because the API does not show a token's parent.
@@ -50,7 +53,9 @@ options:
     required: true
     choices: [recorded, compared]
   path:
-    description: The file of the inventory, which gets the mode 0600. It holds names and expiry times, and an HMAC in place of each value.
+    description:
+      - The file of the inventory, which gets the mode 0600. It holds names and expiry times, and an HMAC in place of each value.
+      - It also holds the samples that the transit keys have made.
     type: path
     required: true
   run_id:
@@ -178,7 +183,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     old = record.load(module.params["path"])
     if old.key_check != hasher.check:
         raise Refused(f"{module.params['path']} was recorded with another token or run_id: use the same ones as for state=recorded")
-    survey = Survey(reader, hasher, [old.product, reader.product], expected.left_behind)
+    survey = Survey(reader, hasher, [old.product, reader.product], expected.left_behind, old.samples)
     new = survey.take()
     comparison = Comparison(old, new, expected, reader.now())
     unusable = {path for path in survey.unreadable if f"{path}:{UNUSABLE}" in expected.accepted}

@@ -240,6 +240,7 @@ def test_a_used_server_needs_consent_only_for_its_mounts_and_keeps_its_lockouts(
             "sys/mounts/pki": {"type": "pki"},
             "pki/root/generate/internal": {"common_name": "ca", "key_type": "ec"},
             "pki/roles/web": {"allow_any_name": True, "key_type": "ec", "ttl": "1h"},
+            "pki/config/urls": {"ocsp_servers": "http://ca.example/ocsp"},
             "pki/issue/web": {"common_name": "web"},
             "sys/auth/userpass": {"type": "userpass"},
             "auth/userpass/users/ann": {"password": VALUE},
@@ -253,6 +254,7 @@ def test_a_used_server_needs_consent_only_for_its_mounts_and_keeps_its_lockouts(
         snapshot, keys = saved(old)
         snapshot, report = accept_all(snapshot, "holdfast", keys)
         assert [item["name"] for item in report["left_behind"]] == ["pki/"]
+        assert "ocsp_servers" in report["left_behind"][0]["what"]
         assert "1 issuer, 1 key, 2 certificates, 1 role" in report["left_behind"][0]["what"]
         restore(new, old, snapshot.read_bytes())
         assert [new.request("POST", f"auth/userpass/login/{name}", {"password": VALUE}).ok for name in ("ann", "bob")] == [False, True]

@@ -14,12 +14,13 @@ import typing as t
 import live_server
 import psycopg
 import pytest
+import used_engines
 import used_vault
 from archives import release_0_2_archive
 from drills import needs_bwrap
 from local_database import PASSWORD, Postgres, programs
 from migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
-from single_server import transit_seal
+from single_server import Api, transit_seal
 
 Clusters = t.Callable[..., Pair]
 ONE_KEY = {"holdfast_secret_shares": 1, "holdfast_secret_threshold": 1}
@@ -65,6 +66,25 @@ def test_the_page_moves_a_cluster_to_holdfast_and_back(clusters: Clusters) -> No
     assert "out of service" in pair.run(*BUILD, "-e", "holdfast_group=old", fails=True)
     pair.run(*BACK)
     pair.assert_serving(pair.old)
+
+
+@pytest.mark.live
+@pytest.mark.gate
+@pytest.mark.parametrize(("old", "new"), [("live", "holdfast"), ("holdfast", "live")])
+def test_pki_ssh_and_transit_move(clusters: Clusters, old: str, new: str) -> None:
+    def api(side: Side) -> Api:
+        session = side.local.session()
+        return Api(side.local.url("n1"), session.headers["X-Vault-Token"], pathlib.Path(session.verify))
+
+    pair = clusters(old, new, **ONE_KEY)
+    pair.build()
+    checks = [fill(api(pair.old)) for fill in used_engines.ALL]
+    said = pair.run(*MOVE, "-e", "holdfast_leave_behind=unused-ssh/" + ",crl-renewal" * (old == "holdfast"))
+    assert "equal in a copy that" in said or not shutil.which("bwrap")
+    assert re.search(r"equal in both clusters.*revocation", said)
+    assert "unused-ssh/" not in pair.new.call("GET", "sys/mounts")["data"]
+    for check in checks:
+        check(api(pair.new))
 
 
 @pytest.mark.live
@@ -269,6 +289,7 @@ def test_restore_converts_only_with_consent(clusters: Clusters) -> None:
     pair = clusters("live", "holdfast")
     pair.build()
     pair.old.call("POST", "sys/mounts/transit", type="transit")
+    pair.old.call("POST", "transit/keys/tenants", derived=True)
     file = ("-e", "holdfast_snapshot_file=old.snap")
     pair.run("holdfast.raft.snapshot", "-e", "holdfast_group=old", *file)
     restore = ("holdfast.raft.restore", *file, "-e", f"holdfast_restore_shares_file={pair.old.local.shares_file}")

@@ -46,7 +46,7 @@ def survey(order: Order, found: dict[str, t.Any]) -> None:
     with inside.restored(order, found) as server:
         copy = Copy(server.api, order.product, found["version"])
         Browser(server.api).disable_audit()
-        reading = Survey(copy, Hasher(order.task["key"]), order.task["products"], order.task["left_behind"])
+        reading = Survey(copy, Hasher(order.task["key"]), order.task["products"], order.task["left_behind"], order.task["samples"])
         inventory = reading.take()
         for item in inventory.items:
             if probe := tables.PROBES.get(item.route):

@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.capabilities im
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import PATH as SNAPSHOT_RECORD
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import schema, tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import key_samples, schema, tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Hasher, Inventory, Item
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source, Unreadable
 
@@ -75,10 +75,19 @@ class Survey:
     """One reading of a cluster.
 
     `products` are those of both clusters, as far as they are known, and `left_behind` the mounts whose contents are not read.
+    `samples` are those of the old cluster, if this is the new one.
     After `take`, `unreadable` maps each path that could not be read to the reason.
     """
 
-    def __init__(self, reader: Source, hasher: Hasher, products: t.Iterable[str], left_behind: t.Collection[str]) -> None:
+    def __init__(
+        self,
+        reader: Source,
+        hasher: Hasher,
+        products: t.Collection[str],
+        left_behind: t.Collection[str],
+        samples: key_samples.Samples | None = None,
+    ) -> None:
+        self._samples, self._with_holdfast = samples, "holdfast" in products
         self._reader, self._hasher, self._left_behind = reader, hasher, left_behind
         self._lacking = {kind for product in products for kind in tables.LACKS_KINDS[product]}
         self._found = Inventory(reader.product, hasher.check)
@@ -122,7 +131,8 @@ class Survey:
         try:
             return self._reader.keys(folder)
         except Unreadable as exc:
-            if not (exc.status == 404 and folder in tables.NOT_IN_EARLIER_HOLDFAST and self._reader.is_earlier_holdfast):
+            is_too_new = folder in tables.NOT_IN_EARLIER_HOLDFAST and self._reader.is_earlier_holdfast
+            if not (exc.status == 404 and (is_too_new or folder.endswith(tables.NOT_IN_EARLIER_VAULT))):
                 self.unreadable[folder] = exc.reason
             return []
 
@@ -138,7 +148,7 @@ class Survey:
         fields = self._hasher.settings(name, stable, keep_empty=not more.get("exact", True))
         fields.update({field: self._hasher.exact(name, value) for field, value in (verbatim or {}).items()})
         if route:
-            declared = self._defaults.get(route, {})
+            declared = {**self._defaults.get(route, {}), **tables.UNDECLARED_DEFAULTS.get(route, {})}
             more["defaults"] = [field for field, value in stable.items() if schema.is_default(value, declared.get(field))]
         self._found.items.append(Item(kind, name, fields, **more))
 
@@ -168,6 +178,9 @@ class Survey:
             self._schemas[family] = schema.Schema.of(self._reader, mount)
             self._defaults.update({f"{family}/{path}": fields for path, fields in self._schemas[family].fields.items()})
         declared = [] if family in ("system", "identity") else self._schemas[family].listings()
+        if self._with_holdfast:
+            declared = [listing for listing in declared if f"{family}/{listing.entry}" not in tables.NOT_IN_HOLDFAST]
+            declared += tables.WITH_HOLDFAST.get(family, ())
         listings = {listing.entry or listing.folder: listing for listing in (*declared, *known)}
         if family == "auth/approle":
             listings.pop("role/{}", None)
@@ -200,7 +213,19 @@ class Survey:
         if mount == "identity/" and listing.kind in ("entity", "group"):
             self._merged.update(dict.fromkeys(values.get("merged_entity_ids") or (), key))
             values = _comparable(values)
+        if self._with_holdfast and (family, listing.kind) == ("transit", "key"):
+            self._use_key(mount, key, values)
+        if self._with_holdfast and (family, listing.kind) == ("pki", "issuer") and values["key_id"] and "crl-signing" in values["usage"]:
+            values = {**values, "crl": bool(self._reader.get(f"{name}/crl").get("crl"))}
         self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area, route=self._route(f"{family}/{listing.entry}"))
+
+    def _use_key(self, mount: str, key: str, settings: Json) -> None:
+        """Make samples with a transit key of the old cluster, or try them on that of the new one."""
+        path = f"{mount}keys/{key}"
+        if self._samples is None:
+            self._found.samples[path] = key_samples.make(self._reader, mount, key, settings)
+        elif kinds := key_samples.rejected(self._reader, mount, key, self._samples.get(path, ())):
+            self.unreadable[path] = f"rejects the old cluster's {' and '.join(kinds)}"
 
     def _secrets(self, mount: str, versioned: bool) -> None:
         if versioned:

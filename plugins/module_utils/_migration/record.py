@@ -44,7 +44,10 @@ class Item(t.NamedTuple):
 
 @dataclasses.dataclass
 class Inventory:
-    """All objects of a cluster. `settings_only` names the mounts whose contents were not read. `declared` has the fields of each route."""
+    """All objects of a cluster. `settings_only` names the mounts whose contents were not read. `declared` has the fields of each route.
+
+    `samples` has what its transit keys have made; see key_samples.py.
+    """
 
     product: str
     key_check: str
@@ -52,6 +55,7 @@ class Inventory:
     items: list[Item] = dataclasses.field(default_factory=list)
     settings_only: list[str] = dataclasses.field(default_factory=list)
     declared: dict[str, list[str]] = dataclasses.field(default_factory=dict)
+    samples: dict[str, list[t.Sequence[str]]] = dataclasses.field(default_factory=dict)
 
     @classmethod
     def of(cls, stored: t.Mapping[str, t.Any]) -> Inventory:

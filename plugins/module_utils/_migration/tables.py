@@ -76,6 +76,17 @@ ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
     "openldap": (),
     "rabbitmq": (_in("roles"),),
 }
+# What is also read if one of the clusters is a holdfast, which declares nothing.
+WITH_HOLDFAST: t.Mapping[str, t.Sequence[Listing]] = {
+    "pki": (
+        Listing("revocation", "certs/revoked/", ""),
+        *(Listing(CONFIGURATION, "", f"config/{name}") for name in ("auto-tidy", "cluster", "crl", "issuers", "keys", "urls")),
+    ),
+    "ssh": (Listing(CONFIGURATION, "", "config/ca"),),
+    "transit": (Listing(CONFIGURATION, "", "config/keys"),),
+}
+# What is not read in that case, by route. If such a setting matters, the converter keeps its mount behind.
+NOT_IN_HOLDFAST = ("pki/config/acme", "ssh/config/issuers", "transit/cache-config")
 AUTH_METHODS: t.Mapping[str, t.Sequence[Listing]] = {
     "token": (_in("roles", "token role", exact=True),),
     "userpass": (_in("users", "user", exact=True),),
@@ -107,6 +118,12 @@ IMPLIED: t.Mapping[str, t.Mapping[str, object]] = {
     "ldap/config": {"credential_type": "password"},
     "pki/roles/{}": {"signature_bits": 256},
 }
+# The defaults of fields that not every product has, and that a product returns without declaring them. By route.
+UNDECLARED_DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
+    "pki/roles/{}": {"not_before_bound": "permit", "not_after_bound": "permit", "serial_number_source": "json-csr"},
+    "pki/config/auto-tidy": {"page_size": 1000},
+    "ssh/roles/{}": {"issuer_ref": "default"},
+}
 # Fields that one product returns with the value of another field, unless they were written. By route.
 FALLS_BACK: t.Mapping[str, t.Mapping[str, str]] = {"pki/config/auto-tidy": {"revoked_safety_buffer": "safety_buffer"}}
 # Settings that each product gives its own mounts whenever it starts, by the mount's type.
@@ -131,6 +148,7 @@ LACKS_KINDS: t.Mapping[str, t.Collection[str]] = {
 # The first version of holdfast with identity and token roles, and the lists that earlier versions do not serve.
 HOLDFAST_WITH_IDENTITY = "0.3.0"
 NOT_IN_EARLIER_HOLDFAST = ("auth/token/roles/", "identity/entity/id/", "identity/group/id/")
+NOT_IN_EARLIER_VAULT = ("/certs/revoked/",)  # The ends of lists that old versions of Vault do not serve.
 # Capabilities that not every product knows. The texts of the policies are compared, so they cannot change unnoticed.
 UNCOMMON_CAPABILITIES = ("scan", "subscribe", "recover")
 # The types of the mounts that Vault makes itself. They have no paths in the community edition, so they hold nothing.

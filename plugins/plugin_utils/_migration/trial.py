@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 # Opens a snapshot in a sandbox on a new host, and returns the result of _migration/copy.py for the task. Raises Refused if it cannot.
 OpenCopy = t.Callable[[Clusters, str, Options], ModuleResult]
 # Clients create these all the time, so the snapshot may have some that no inventory of the old cluster has.
-SHORT_LIVED = ("token", "secret ID", "secret", "entity", "certificate")
+SHORT_LIVED = ("token", "secret ID", "secret", "entity", "certificate", "revocation")
 AUDIT = "sys/audit"  # The copy's devices are disabled.
 
 
@@ -40,7 +40,12 @@ class Trial:
         """Return the findings for `snapshot`, whose losses `report` announces, and a line that says how they were found."""
         report = _all_accepted(report)
         expected = Expected.of(report)
-        task = {"key": self._key, "products": [self._old.product, self._target], "left_behind": sorted(expected.left_behind)}
+        task = {
+            "key": self._key,
+            "products": [self._old.product, self._target],
+            "left_behind": sorted(expected.left_behind),
+            "samples": self._old.samples,
+        }
         try:
             result = open_copy(self._clusters, snapshot, task)
         except Refused as exc:

@@ -234,12 +234,44 @@ METADATA_CAS = Difference(
     Outcome.NONE,
     products=(VAULT,),
 )
+CRL_RENEWAL = Difference(
+    "crl-renewal",
+    "a PKI mount with a CRL",
+    "the CRL has each revocation at once, and never expires",
+    "the CRL can expire without `auto_rebuild`, and gets revocations late with it, unless a job reads `crl/rotate`",
+    Outcome.NONE,
+)
+AUTO_TIDY = Difference(
+    "auto-tidy",
+    "a PKI mount without `config/auto-tidy`",
+    "expired certificates are removed, because all data is in memory",
+    "expired certificates are kept",
+    Store("enabled", value=False),
+    Store("enabled", value=True),
+)
+NOT_BEFORE = Difference(
+    "not-before",
+    "a PKI role without `not_before_bound`",
+    "a request may set any `not_before`",
+    "a request cannot set `not_before`",
+    Store("not_before_bound", "forbid"),
+    Outcome.NONE,
+    (VAULT,),
+)
+ROLE_TEMPLATES = Difference(
+    "role-templates",
+    "a PKI or SSH role with identity templates",
+    "a value with `*` (PKI) or a comma (SSH) is refused, unless the role allows it",
+    "such a value may allow further names",
+    products=(VAULT,),
+)
 TABLE = (
     *(JWT_ISSUER, DISCOVERY_URL, PROVIDER_PROXY, CLIENT_SECRET, NUMERIC_CLAIMS),
     *(KUBERNETES_ISSUER, KUBERNETES_CA, KUBERNETES_REVIEWER),
     *(APPROLE_ADDRESS, LOGIN_ADDRESS, SECRET_ID_NETWORKS, ALIAS_METADATA, BATCH_TOKENS),
     *(NO_DEFAULT_POLICY, ROOT_ROLE_NETWORKS, TOKEN_NETWORKS, TOKEN_RENEWAL),
     *(STRICT_MATCHING, RESPELLED_PATH, PARAMETER_VALUES, DENIED_WILDCARDS, PAGINATION, TEMPLATE_VALUES, METADATA_CAS),
+    *(CRL_RENEWAL, AUTO_TIDY, NOT_BEFORE, ROLE_TEMPLATES),
 )
 
 

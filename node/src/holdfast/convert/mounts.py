@@ -11,9 +11,10 @@ import re
 import uuid
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
-from holdfast.convert import differences, encoding, kv, logins, losses, role_methods
+from holdfast.convert import differences, encoding, key_mounts, kv, logins, losses, pki, role_methods, ssh, transit
 from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
 from holdfast.convert.report import listed
@@ -96,12 +97,12 @@ def _identity(move: Move, mount: MountEntry) -> None:
         )
 
 
-def _role_method(move: Move, mount: MountEntry) -> None:
-    (role_methods.convert if move.involves_holdfast else _carry)(move, mount)
-
-
-def _role_method_obstacle(move: Move, mount: MountEntry) -> str:
-    return (role_methods.obstacle if move.involves_holdfast else _only_in_openbao)(move, mount)
+def _with_holdfast(convert: Callable[[Move, MountEntry], None], obstacle: Callable[[Move, MountEntry], str]) -> Kind:
+    """Return a rule that uses these functions to or from holdfast, and copies the mount from OpenBao to Vault."""
+    return Kind(
+        lambda move, mount: (convert if move.involves_holdfast else _carry)(move, mount),
+        obstacle=lambda move, mount: (obstacle if move.involves_holdfast else _only_in_openbao)(move, mount),
+    )
 
 
 def _only_in_openbao(move: Move, mount: MountEntry) -> str:
@@ -118,13 +119,17 @@ def _only_in_openbao(move: Move, mount: MountEntry) -> str:
     return ""
 
 
-_SHARED_ENGINES = ("database", "kubernetes", "ldap", "openldap", "pki", "rabbitmq", "ssh", "totp", "transit")
+_SHARED_ENGINES = ("database", "kubernetes", "ldap", "openldap", "rabbitmq", "totp")
 _SHARED_AUTH = ("cert", "kerberos", "ldap", "radius")
 _SHARED = Kind(_carry, (VAULT,), _only_in_openbao)
 KINDS: dict[tuple[str, str], Kind] = {
     **{("mounts", name): _SHARED for name in _SHARED_ENGINES},
     **{("auth", name): _SHARED for name in _SHARED_AUTH},
-    **{("auth", name): Kind(_role_method, obstacle=_role_method_obstacle) for name in role_methods.TYPES},
+    **{("auth", name): _with_holdfast(role_methods.convert, role_methods.obstacle) for name in role_methods.TYPES},
+    **{
+        ("mounts", name): _with_holdfast(partial(key_mounts.convert, rule), partial(key_mounts.obstacle, rule))
+        for name, rule in (("pki", pki.rule), ("ssh", ssh.rule), ("transit", transit.rule))
+    },
     ("mounts", "system"): Kind(_elsewhere),
     ("mounts", "cubbyhole"): Kind(_elsewhere),
     ("mounts", "identity"): Kind(_identity),

@@ -26,6 +26,7 @@ class Move:
     - `lost_groups`: for each entity that has left a group in the conversion, the name of that group.
     - `aliases`: the name of each user or role ID, by mount accessor and the name under which holdfast locks it out.
     - `affected`: the objects to which a row of `differences.TABLE` applies, by the name of the row.
+    - `formats`: the data formats that holdfast needs for what has moved, besides those that it always needs.
     """
 
     source: Product
@@ -40,6 +41,7 @@ class Move:
     lost_groups: dict[str, str] = field(default_factory=dict)
     aliases: dict[tuple[str, str], str] = field(default_factory=dict, repr=False)
     affected: dict[str, set[str]] = field(default_factory=dict)
+    formats: set[int] = field(default_factory=set)
 
     @property
     def inward(self) -> bool:

@@ -20,7 +20,7 @@ from holdfast.core.policy import hcl
 from holdfast.core.policy.acl import Acl, Permission, Rule
 from holdfast.core.policy.parser import all_rules
 from holdfast.core.policy.store import ALLOWS_SLASHES, DEFAULT_POLICY, PREFIX
-from holdfast.core.upgrade_guard import FORMAT_MARKERS, TEMPLATE_SLASHES_FORMAT
+from holdfast.core.upgrade_guard import TEMPLATE_SLASHES_FORMAT
 from holdfast.hcl import syntax
 
 _API = "sys/policies/acl/"
@@ -61,7 +61,7 @@ def convert(move: Move) -> None:
             stores.put_record(key, new)
         move.report.moves["policies"] += 1
     if any(ALLOWS_SLASHES in new for _, new in stored.values()):
-        stores.put(FORMAT_MARKERS[TEMPLATE_SLASHES_FORMAT], b"%d" % TEMPLATE_SLASHES_FORMAT)
+        move.formats.add(TEMPLATE_SLASHES_FORMAT)
     _report_differences(move, paths)
     templates.report(move, stored)
 

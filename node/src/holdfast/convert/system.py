@@ -132,7 +132,7 @@ def convert(move: Move) -> None:
     root_key = upgrade_entries(stores.keyring, stores.keyring)[ROOT_KEY_KEY]
     stores.put(move.target.root_key, stores.keyring.decrypt(ROOT_KEY_KEY, root_key))
     if move.inward:
-        for number in (SAFEGUARDS_FORMAT, IDENTITY_FORMAT):
+        for number in (SAFEGUARDS_FORMAT, IDENTITY_FORMAT, *move.formats):
             stores.put(FORMAT_MARKERS[number], b"%d" % number)
     else:
         stores.put_record(RAFT_TLS_KEY, _raft_keyring())

@@ -23,6 +23,7 @@ from holdfast.engines.kv2_model import Config
 from holdfast.framework.records import SECOND
 from holdfast.protobuf import number
 from holdfast.storage.types import ABSENT
+from tests.unit.convert.engines import pki, ssh
 from tests.unit.convert.snapshots import Snapshot
 
 Fill = Callable[[Snapshot], object]
@@ -168,6 +169,14 @@ CASES = [
     Case("pagination-limit", policy("secret/*", "pagination_limit = 5", "scan"), POLICY, "consent", "consent"),
     Case("pagination-limit", policy("secret/*", "pagination_limit = 5", "list"), POLICY, "", ""),
     Case("metadata-cas", metadata_cas, "m/", "", ""),
+    Case("crl-renewal", pki(), "m/config/crl", "", "consent"),
+    Case("auto-tidy", pki(), "m/config/auto-tidy", "store", "store"),
+    Case("auto-tidy", pki({"config/auto-tidy": {"enabled": True}}), "m/config/auto-tidy", "", ""),
+    Case("not-before", pki(), "m/roles/r", "store", "", VAULT),
+    Case("not-before", pki(), "m/roles/r", "", ""),
+    Case("role-templates", pki({"role/r": {"allowed_domains_template": True}}), "m/roles/r", "consent", "consent", VAULT),
+    Case("role-templates", ssh({"roles/r": {"allowed_users_template": True}}), "m/roles/r", "consent", "consent", VAULT),
+    Case("role-templates", ssh(), "m/roles/r", "", "", VAULT),
 ]
 ROWS = {row.name: row for row in differences.TABLE}
 

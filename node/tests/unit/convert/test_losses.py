@@ -77,7 +77,7 @@ async def test_an_unknown_record_is_dropped_only_with_consent(key: str, name: st
         ("d/", "database", {}, "config/a role/a static-role/a", "1 connection, 1 role, 1 static role. Clients get no"),
         ("auth/l/", "ldap", {}, "config user/a group/a group/b", "1 user, 2 groups. Nobody can log in"),
         ("c/", "consul", {}, "config/access", "It has settings or other data."),
-        ("e/", "transit", {}, "", "It is empty."),
+        ("e/", "totp", {}, "", "It is empty."),
         ("k/", "kv", {"more": {"tainted": True}}, "a b/c", "It has 2 secrets."),
         (
             "k/",
