@@ -172,7 +172,9 @@ report:
       type: str
       sample: 2.6.2
     counts:
-      description: The numbers of KV secrets that were read, and of mounts, auth methods and policies.
+      description:
+        - The numbers of KV secrets that were read, and of mounts, auth methods and policies.
+        - C(keys) is the number of PKI, SSH and transit keys that were used, if there are any.
       type: dict
       sample: {secrets: 1204, mounts: 6, auth_methods: 2, policies: 14}
     recovery_seconds:

@@ -126,6 +126,12 @@ sha256:
   returned: when the file was written or read
   type: str
   sample: 9f2c7a0c5b1f4e0fd0b7a6b3c2d1e0f9a8b7c6d5e4f3a2b1c0d9e8f7a6b5c4d3
+undone_revocations:
+  description: The serial numbers of the certificates that are no longer revoked after the restore, by PKI mount.
+  returned: when O(state=restored)
+  type: dict
+  sample: {pki/: ["3f:0a:91:c2"]}
+  version_added: 0.4.0
 backup_file:
   description: The backup of the data from before the restore. Empty if there was no data.
   returned: when restored
@@ -223,12 +229,18 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
                 with contextlib.suppress(RaftError):
                     job.finish()
                 raise
+            for warning in job.losses.warnings:
+                module.warn(warning)
             job.finish()
         except RaftError as exc:
             kept = f". The state before the restore is in {job.backup_file}" if job.backup_file else ""
             raise RaftError(f"{exc}{kept}. Run the same again when the cause is removed", **exc.details) from exc
+    else:
+        for warning in job.losses.warnings:
+            module.warn(warning)
     diff = {"before": {"state": "that of the database"}, "after": as_dict(dump)}
-    return {"changed": True, "diff": diff, "backup_file": job.backup_file, "unsealed": job.served, **as_dict(dump)}
+    undone = {"undone_revocations": job.losses.revocations}
+    return {"changed": True, "diff": diff, "backup_file": job.backup_file, "unsealed": job.served, **undone, **as_dict(dump)}
 
 
 def prove_ownership(module: AnsibleModule, database: Database) -> None:

@@ -41,6 +41,7 @@ options:
     description:
       - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent elections, and
         C(holdfast/snapshot) for the state of the scheduled snapshots.
+      - It also decides whether C(sys/mounts) is read, to check the CAs and CRLs of PKI mounts.
     type: bool
     default: true
     version_added: 0.3.0

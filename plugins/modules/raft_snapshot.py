@@ -237,6 +237,14 @@ made:
   returned: when the file was written or read
   type: int
   sample: 1766484000
+undone_revocations:
+  description:
+    - The serial numbers of the certificates that are no longer revoked after the restore, by PKI mount.
+    - A warning says so if they are unknown.
+  returned: when O(state=restored)
+  type: dict
+  sample: {pki/: ["3f:0a:91:c2"]}
+  version_added: 0.4.0
 backup_file:
   description: The backup of the state from before the restore. Empty if none was taken.
   returned: when restored
@@ -410,17 +418,21 @@ def send(
     if backup:
         _ephemeral.check(directory, params["allow_ephemeral"], "set backup=false (in the playbook restore: holdfast_backup=false)")
     authorised(leader, "update", "snapshot", *(["snapshot-force"] if params["force"] else []), certain=module.check_mode)
+    if backup and module.check_mode:
+        transfer.writable(directory)
+    elif backup:
+        job.keep_present(leader, directory)
+    losses = job.find_losses(leader, params["cluster_shares_file"] or "")
     if module.check_mode:
-        if backup:
-            transfer.writable(directory)
+        for warning in losses.warnings:
+            module.warn(warning)
     else:
-        if backup:
-            job.keep_present(leader, directory)
-        perform(module, job, leader)
+        perform(module, job, leader, losses.warnings)
     diff = {"before": {"state": "that of the cluster"}, "after": archive}
     return {
         "changed": True,
         "diff": diff,
+        "undone_revocations": losses.revocations,
         "foreign": job.foreign,
         "retired_keys": job.revives_keys,
         "backup_file": job.backup_file,
@@ -428,12 +440,14 @@ def send(
     }
 
 
-def perform(module: AnsibleModule, job: transfer.Restore, leader: Client) -> None:
-    """Send the snapshot and wait for the restore. Any error names the backup of the previous state."""
+def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses: list[str]) -> None:
+    """Send the snapshot, warn of its `losses`, and wait for the restore. Any error names the backup of the previous state."""
     sent = False
     try:
         job.send(leader)
         sent = True
+        for warning in losses:
+            module.warn(warning)
         if module.params["wait"]:
             job.finish(leader)
     except RaftError as exc:

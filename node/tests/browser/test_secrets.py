@@ -34,6 +34,19 @@ def set_value(page: Page, key: str, value: str) -> None:
     row.get_by_label("Value").fill(value)
 
 
+def test_engines_with_keys_are_listed_but_not_opened(page: Page, server: Server) -> None:
+    engines = {"pki": "PKI certificates", "ssh": "SSH certificates", "transit": "Transit encryption"}
+    for kind in engines:
+        write(server, f"sys/mounts/{kind}", type=kind)
+    sign_in(page, server)
+    for kind, name in engines.items():
+        expect(page.get_by_role("row").filter(has_text=f"{kind}/")).to_contain_text(name)
+        expect(page.get_by_role("link", name=f"{kind}/")).to_have_count(0)
+    page.get_by_label("Path", exact=True).fill("pki/crl/rotate")
+    page.get_by_role("button", name="Open", exact=True).click()
+    expect(page.get_by_text("pki/ is not a mount for secrets.")).to_be_visible()
+
+
 @pytest.mark.parametrize(("mount", "api"), [("secret", "secret/data"), ("plain", "plain"), ("cubbyhole", "cubbyhole")])
 def test_a_secret_is_created_read_and_deleted(page: Page, server: Server, mount: str, api: str) -> None:
     sign_in(page, server)

@@ -21,6 +21,11 @@ path "sys/metrics" {
   capabilities = ["read"]
 }
 
+# To find the PKI mounts, whose CAs and CRLs are public.
+path "sys/mounts" {
+  capabilities = ["read"]
+}
+
 # The record of the scheduled snapshots.
 path "holdfast/snapshot" {
   capabilities = ["read"]

@@ -7,13 +7,14 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import re
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, values
+from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, root_ca, values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import SECRET_FIELDS, Entry, Fields, suggestion
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError, TimedOut
@@ -71,6 +72,8 @@ def check(entry: Entry, table: mounts.Table) -> None:
         raise RaftError(
             f"no mount that this token can see serves {entry.path}; check its spelling, or add an entry below sys/mounts or sys/auth"
         )
+    if root_ca.mount_of(entry, table):
+        root_ca.check(entry, prefix)
     version, rest = _kv.version(table.get(prefix, {})), entry.path[len(prefix) :]
     if version == 2 and rest.split("/")[0] not in KV2_SECTIONS:
         raise RaftError(f"{prefix} is a KV version 2 mount, so the secret's path is {prefix}data/{rest}, with its keys in data.data")
@@ -91,6 +94,8 @@ def check(entry: Entry, table: mounts.Table) -> None:
 
 def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
     """Read an object and compare it with its entry."""
+    if mount := root_ca.mount_of(entry, table):
+        return root_ca.compare(functools.partial(read, client, waiter), entry, mount)
     try:
         actual = read(client, waiter, _source(entry, table))
     except Unreadable:
@@ -133,10 +138,21 @@ def is_secret(entry: Entry, table: mounts.Table) -> bool:
 def generates_key(entry: Entry, table: mounts.Table) -> bool:
     """Return whether every write of an entry generates a new key."""
     prefix, body = mounts.containing(table, entry.path), entry.body
+    if root_ca.mount_of(entry, table):
+        return True
     if table.get(prefix, {}).get("type") == "ssh" and entry.path == f"{prefix}config/ca" and "generate_signing_key" not in body:
         return not body.get("private_key")
     asked = (values.same(name, value, True) for name, value in body.items() if GENERATES.fullmatch(str(name)))
     return not is_secret(entry, table) and any(asked)
+
+
+def reset_fields(before: Change, after: Fields, table: mounts.Table) -> Fields:
+    """Return the earlier values of the undeclared fields that a write has changed. It replaces a whole PKI or SSH role."""
+    entry, prefix = before.entry, mounts.containing(table, before.entry.path)
+    if table.get(prefix, {}).get("type") not in ("pki", "ssh") or not entry.path.startswith(f"{prefix}roles/"):
+        return {}
+    undeclared = {name: value for name, value in (before.actual or {}).items() if name not in entry.body}
+    return {name: value for name, value in undeclared.items() if (value or None) != (after.get(name) or None)}
 
 
 def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> list[str]:

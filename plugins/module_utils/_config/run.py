@@ -238,6 +238,9 @@ class Run:
             return
         after, listed = self._compare(self.client, entry, self._table), functools.partial(objects.listed_fields, self.client, entry.path)
         actual = after.actual or {}
+        if reset := objects.reset_fields(change, actual, self._table):
+            earlier = ", ".join(f"{name} (was {_shown(value)})" for name, value in sorted(reset.items()))
+            self.warnings.append(f"{entry.path}: the write has reset {earlier}. Declare the fields that you want to keep")
         accepted = [
             name
             for name in after.fields

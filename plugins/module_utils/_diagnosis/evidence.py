@@ -36,6 +36,17 @@ class Probe:
     behind: bool = False
 
 
+@dataclasses.dataclass(frozen=True)
+class Validity:
+    """The period in which the certificate or the CRL of a PKI mount's issuer is valid, in Unix times."""
+
+    kind: t.Literal["ca", "crl"]
+    mount: str
+    issuer: str
+    start: float
+    end: float
+
+
 def lagging(member: Server) -> Server:
     """Return a copy of a member that is marked as not receiving the log."""
     return dataclasses.replace(member, behind=True, healthy=False)
@@ -53,6 +64,7 @@ class Observation:
     - `token_ttl`: seconds until this run's token expires, unless it is periodic or never expires.
     - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it is None, and
       `snapshots_error` has the reason for a failure.
+    - `validities`: of the CAs and CRLs in the PKI mounts.
     """
 
     time: float
@@ -69,12 +81,14 @@ class Observation:
     snapshots: Record | None = None
     snapshots_error: str = ""
     not_checked: t.Sequence[str] = ()
+    validities: t.Sequence[Validity] = ()
 
     @classmethod
     def from_dict(cls, data: t.Mapping[str, t.Any]) -> Observation:
         """Rebuild an observation from the result of `dataclasses.asdict`."""
         view = data["view"] and ClusterView(**{**data["view"], "servers": tuple(Server(**row) for row in data["view"]["servers"])})
         probes = {url: Probe(**probe) for url, probe in data["probes"].items()}
+        data = {**data, "validities": tuple(Validity(**row) for row in data["validities"])}
         return cls(**{**data, "view": view, "probes": probes, "snapshots": data["snapshots"] and Record(**data["snapshots"])})
 
 

@@ -97,7 +97,7 @@ def read(
     """Return the status of each address, the membership and the findings.
 
     - `hint`: is added to the error if the membership cannot be read.
-    - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include those that need sys/metrics.
+    - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include metrics, snapshots and CAs.
     - `timeout`: seconds to wait for a server's status, if that is shorter than the timeout of `settings`.
     """
     urls = [url.rstrip("/") for url in urls]

@@ -22,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.session import 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import issuers
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, lagging
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.risks import RECENT_ELECTION_S
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, RaftError
@@ -83,6 +84,7 @@ def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], ti
     if not read_metrics:
         return observed
     observed = _with_snapshots(observed, Client(leader.url, cluster.settings))
+    observed = issuers.examine(observed, Client(leader.url, cluster.settings))
     try:
         return _with_metrics(observed, cluster.settings, nodes, leader)
     except Forbidden:

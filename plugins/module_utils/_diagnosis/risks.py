@@ -15,12 +15,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._address import endp
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts, Validity
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, Fault, on_host, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
 DAY_S = 86400
 CERTIFICATE_WARNING_S = 14 * DAY_S
 CERTIFICATE_WARNING_SHARE = 0.2  # of a short lifetime; ACME clients renew when a third is left
+CA_WARNING_S = 30 * DAY_S
+CRL_WARNING_S, CRL_WARNING_SHARE = 6 * 3600, 0.1  # By default, auto_rebuild renews a CRL 12 hours before its end.
 MAX_CLOCK_SKEW_S = 10
 RECENT_ELECTION_S = 300
 MANY_LOST_ELECTIONS = 3
@@ -80,6 +83,34 @@ def certificate_not_installed(_evidence: Evidence, server: ServerFacts) -> Fault
         return None
     cause = f"{server.label} does not use its new certificate yet, and presents one that expires on {_date(served)}"
     return Fault(server.name, cause, "Install and load it", [playbook("build")])
+
+
+def _ending(evidence: Evidence, kind: str, seconds: float, share: float) -> t.Iterator[tuple[Validity, str]]:
+    """Yield the CAs or CRLs that have neither `seconds` nor that `share` of their lifetime left, each with a text that says so."""
+    now = evidence.observed.time
+    for one in evidence.observed.validities:
+        if one.kind == kind and one.end - now <= min(seconds, share * (one.end - one.start)):
+            yield one, f"{one.mount}issuer/{one.issuer} {'expired' if one.end <= now else 'expires'} on {_date(one.end)}"
+
+
+def ca_expiring(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find issuers in PKI mounts that expire soon or have expired."""
+    for ca, text in _ending(evidence, "ca", CA_WARNING_S, CERTIFICATE_WARNING_SHARE):
+        remedy = f"Set up a new issuer, and name it in {ca.mount}config/issuers. Delete the old one when it has expired (docs/pki.md)"
+        yield Fault("", f"the CA {text}", remedy)
+
+
+def crl_expiring(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find CRLs that were not renewed. A client that checks an expired one rejects every certificate of its CA."""
+    expired = {(ca.mount, ca.issuer) for ca, _text in _ending(evidence, "ca", 0, 0)}
+    for crl, text in _ending(evidence, "crl", CRL_WARNING_S, CRL_WARNING_SHARE):
+        if (crl.mount, crl.issuer) not in expired:
+            lasting = (
+                "look for the cause in the leader's log"
+                if evidence.product == HOLDFAST.name
+                else f"set auto_rebuild in {crl.mount}config/crl"
+            )
+            yield Fault("", f"the CRL of {text}", f"Read {crl.mount}crl/rotate to renew it, and {lasting}")
 
 
 def _advertised(evidence: Evidence, server: ServerFacts) -> tuple[str, bool]:

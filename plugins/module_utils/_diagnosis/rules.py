@@ -108,6 +108,8 @@ RULES = (
     Rule("frequent_elections", "warning", risks.frequent_elections, ("disk_full",)),
     Rule("token_expiring", "warning", risks.token_expiring),
     Rule("many_leases", "warning", risks.many_leases),
+    Rule("ca_expiring", "warning", risks.ca_expiring),
+    Rule("crl_expiring", "warning", risks.crl_expiring),
 )
 
 

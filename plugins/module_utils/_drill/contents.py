@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Reading of a restored server's mounts, policies and KV secrets, and the comparison of two such readings."""
+"""Reading of a restored server's mounts, policies, KV secrets and keys, and the comparison of two such readings."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.keys import KeyTrial, Proof
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Sealed
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
@@ -34,6 +35,7 @@ class Contents:
     - `expiring`: the Unix time at which the server will delete a version by itself, by the version's name.
     - `broken`: the mounts and auth methods that are listed, but serve no request.
     - `sealed`: the namespaces that have a seal of their own, and so were not read.
+    - `keys`: the PKI, SSH and transit keys that were used. `proofs` has what the transit keys produced.
     """
 
     objects: dict[str, set[str]] = dataclasses.field(default_factory=lambda: {kind: set() for kind in OBJECTS})
@@ -42,10 +44,13 @@ class Contents:
     expiring: dict[str, float] = dataclasses.field(default_factory=dict)
     broken: set[str] = dataclasses.field(default_factory=set)
     sealed: list[str] = dataclasses.field(default_factory=list)
+    keys: set[str] = dataclasses.field(default_factory=set)
+    proofs: list[Proof] = dataclasses.field(default_factory=list)
 
     @property
     def counts(self) -> dict[str, int]:
-        return {"secrets": self.secrets, **{kind: len(names) for kind, names in self.objects.items()}}
+        keys = {"keys": len(self.keys)} if self.keys else {}
+        return {"secrets": self.secrets, **keys, **{kind: len(names) for kind, names in self.objects.items()}}
 
     def missing_in(self, other: Contents) -> list[str]:
         """Return the names of the mounts, auth methods and policies that `other` lacks."""
@@ -57,7 +62,7 @@ class Contents:
         changed = sorted(name for name in {*self.hashes, *later.hashes} - expired if self.hashes.get(name) != later.hashes.get(name))
         if changed:
             raise RaftError(f"these secrets differ: {shortened(changed, MAX_NAMES)}")
-        if missing := self.missing_in(later):
+        if missing := [*self.missing_in(later), *sorted(self.keys - later.keys)]:
             raise RaftError(f"these are missing: {shortened(missing, MAX_NAMES)}")
         if broken := sorted(later.broken - self.broken):
             raise RaftError(f"these no longer serve requests: {shortened(broken, MAX_NAMES)}")
@@ -68,12 +73,13 @@ class Reader:
 
     def __init__(self, api: Api) -> None:
         self._api, self._browser, self._found = api, Browser(api), Contents()
+        self._trial = KeyTrial(api)
 
     def read(self) -> Contents:
-        """Return the contents. Raise RaftError if anything cannot be read."""
+        """Return the contents. Raise RaftError if anything cannot be read, or if a key cannot be used."""
         self._browser.lift_rate_limits()
         self._namespace("")
-        return self._found
+        return dataclasses.replace(self._found, keys=self._trial.used, proofs=self._trial.proofs)
 
     def _namespace(self, prefix: str) -> None:
         mounts = self._browser.get(f"{prefix}sys/mounts")
@@ -85,6 +91,8 @@ class Reader:
         for path, mount in mounts.items():
             if mount["type"] in _kv.ENGINES:
                 self._engine(prefix + path, versioned=_kv.version(mount) == 2)
+            else:
+                self._trial.run(prefix + path, mount["type"])
         for child in self._browser.keys(f"{prefix}sys/namespaces/"):
             try:
                 self._namespace(prefix + child)

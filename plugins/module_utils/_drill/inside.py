@@ -75,6 +75,8 @@ def _rehearse(order: Order, server: Server, before: Contents) -> dict[str, t.Any
     server.reopen(_install(order))
     after = Reader(server.api).read()
     before.check_kept_in(after)
+    for proof in before.proofs:
+        proof.check(server.api)
     return {"version": server.status["version"], "added": after.missing_in(before)}
 
 

@@ -132,7 +132,8 @@ class Reading:
         if route not in self._writable:
             declared = self._schemas[family].fields.get(below)
             listed = () if declared else objects.listed_fields(self._reader.leader, path)
-            self._writable[route] = declared or {name: name in tables.TRUE_BY_DEFAULT or None for name in listed}
+            defaults = tables.DEFAULTS.get(route, {})
+            self._writable[route] = declared or {name: name in tables.TRUE_BY_DEFAULT or defaults.get(name) for name in listed}
         writable = {**self._writable[route], **dict.fromkeys(actual.get("connection_details") or ())}
         implied = migration.IMPLIED.get(route, {})
         data = {name: value for name, value in settings(actual, writable, path, route.endswith("{}")).items() if implied.get(name) != value}

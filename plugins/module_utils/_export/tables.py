@@ -12,7 +12,7 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import Listing
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import CONFIGURATION, Listing
 
 KEYS = "keys cannot be exported"
 GENERATED = "it refers to IDs or credentials that the server has generated"
@@ -55,7 +55,34 @@ JSON_TEXT = ("vhosts", "vhost_topics")
 STANDARD_HEADER = re.compile(r"Content-Type|X-Requested-With|Authorization|X-Vault-.*")  # Of CORS.
 # Fields that are true unless they are written. holdfast does not declare its defaults.
 TRUE_BY_DEFAULT = ("bind_secret_id", "renewable", "disable_iss_validation", "namespace_in_state")
+# The other defaults of holdfast that are not empty, by route. Without them, an export would drop a limit such as allow_ip_sans: false.
+DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
+    "pki/roles/{}": {
+        **dict.fromkeys(("allow_ip_sans", "allow_localhost", "allow_wildcard_certificates", "enforce_hostnames", "require_cn"), True),
+        **dict.fromkeys(("client_flag", "server_flag", "use_csr_common_name", "use_csr_sans"), True),
+        **dict.fromkeys(("not_after_bound", "not_before_bound"), "permit"),
+        "cn_validations": ["email", "hostname"],
+        "issuer_ref": "default",
+        "key_usage": ["DigitalSignature", "KeyAgreement", "KeyEncipherment"],
+        "not_before_duration": 30,
+    },
+    "pki/config/crl": {"expiry": "72h", "auto_rebuild_grace_period": "12h", "delta_rebuild_interval": "15m", "ocsp_expiry": "12h"},
+    "pki/config/auto-tidy": {
+        **dict.fromkeys(("enabled", "tidy_cert_store", "tidy_revoked_certs"), True),
+        "acme_account_safety_buffer": "720h",
+        "interval_duration": "12h",
+        "issuer_safety_buffer": "8760h",
+        "page_size": 1000,
+        "safety_buffer": "72h",
+    },
+    "ssh/roles/{}": {"algorithm_signer": "default", "issuer_ref": "default", "not_before_duration": 30},
+}
 # Objects that the migration reads in other ways.
-MORE: t.Mapping[str, t.Sequence[Listing]] = {"auth/approle": (Listing("role", "role/", "role/{}"),)}
+MORE: t.Mapping[str, t.Sequence[Listing]] = {
+    "auth/approle": (Listing("role", "role/", "role/{}"),),
+    "pki": tuple(Listing(CONFIGURATION, "", f"config/{name}") for name in ("auto-tidy", "cluster", "crl", "urls")),
+    "ssh": (Listing(CONFIGURATION, "", "config/ca"),),
+    "transit": (Listing(CONFIGURATION, "", "config/keys"),),
+}
 # Objects that every OpenBao and Vault creates by itself.
 BUILT_IN = ("identity/oidc/provider/default", "identity/oidc/assignment/allow_all")

@@ -62,7 +62,21 @@ def not_after(certificate: x509.Certificate) -> datetime.datetime:
     return _moment(certificate, "not_valid_after")
 
 
-def _moment(certificate: x509.Certificate, name: str) -> datetime.datetime:
+def crl_period(pem: bytes) -> tuple[datetime.datetime, datetime.datetime]:
+    """Return when a CRL was signed and when it expires. Raises ValueError if it cannot be parsed or has no end."""
+    crl = x509.load_pem_x509_crl(pem)
+    try:
+        return _moment(crl, "last_update"), _moment(crl, "next_update")
+    except AttributeError:
+        raise ValueError("the CRL has no end") from None
+
+
+def common_name(certificate: x509.Certificate) -> str:
+    """Return the common name of a certificate's subject, or "" if it has none."""
+    return next((str(part.value) for part in certificate.subject.get_attributes_for_oid(x509.OID_COMMON_NAME)), "")
+
+
+def _moment(certificate: x509.Certificate | x509.CertificateRevocationList, name: str) -> datetime.datetime:
     found = getattr(certificate, f"{name}_utc", None) or getattr(certificate, name).replace(tzinfo=datetime.timezone.utc)
     return t.cast(datetime.datetime, found)
 

@@ -172,6 +172,11 @@ class StateScanner:
         self._member = tarfile.TarInfo()
         self._left = 0  # remaining bytes of the member, including its padding
 
+    @property
+    def is_complete(self) -> bool:
+        """Return whether the whole state has been passed on."""
+        return self._member.name == "SHA256SUMS"
+
     def feed(self, piece: bytes) -> None:
         """Process the next chunk of the compressed snapshot, which may have any size."""
         try:
@@ -188,7 +193,7 @@ class StateScanner:
         self._member = tarfile.TarInfo.frombuf(self._rest[: tarfile.BLOCKSIZE], "utf-8", "surrogateescape")
         self._rest = self._rest[tarfile.BLOCKSIZE :]
         self._left = -(-self._member.size // tarfile.BLOCKSIZE) * tarfile.BLOCKSIZE
-        if self._member.name == "SHA256SUMS":
+        if self.is_complete:
             raise StopReading
 
     def _pass_on(self) -> None:

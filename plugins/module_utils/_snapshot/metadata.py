@@ -41,6 +41,8 @@ NOT_HOLDFAST = (b"core/versions/", b"core/wrapping/jwtkey", b"core/master")
 class SnapshotContents:
     """A streaming parser of `state.bin` that collects the records needed to check a restore."""
 
+    folders: tuple[bytes, ...] = (b"core/",)  # Records elsewhere are skipped.
+
     def __init__(self, path: str) -> None:
         self.path = path
         self._rest = b""
@@ -175,6 +177,15 @@ class SnapshotContents:
 
     def audit_entries(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> list[dict[str, t.Any]] | None:
         """Return the stored audit devices, or None if neither the unseal keys `shares` nor a static seal key decrypts them."""
+        keyring = self.keyring(shares, seal_keys)
+        try:
+            tables = [self.document(name, keyring) for name in AUDIT_TABLES if name in self._values]
+            return [entry for table in tables for entry in table["entries"] or ()] if keyring else None
+        except LookupError:
+            return None
+
+    def keyring(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> dict[bytes, bytes]:
+        """Return the barrier's keys by term, or none if neither the unseal keys `shares` nor a static seal key decrypts them."""
         keys = list(seal_keys)
         parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))[: self.threshold]
         if parts and len(set(map(len, parts))) == 1 and parts[0]:
@@ -182,12 +193,18 @@ class SnapshotContents:
         stored = next(filter(None, (_decrypted(key, self._values.get(ROOT_KEY, b"")) for key in keys)), b"")
         try:
             keyring = json.loads(self._opened(KEYRING, base64.b64decode(json.loads(stored)[0])))
-            terms = {key["Term"].to_bytes(4, "big"): base64.b64decode(key["Value"]) for key in keyring["Keys"]}
-            tables = [self._opened(name, terms[self._values[name][:4]]) for name in AUDIT_TABLES if name in self._values]
-            texts = [gzip.decompress(table[1:]) if table.startswith(b"G") else table for table in tables]
-            return [entry for text in texts for entry in json.loads(text)["entries"] or ()]
+            return {key["Term"].to_bytes(4, "big"): base64.b64decode(key["Value"]) for key in keyring["Keys"]}
         except (LookupError, ValueError):
-            return None
+            return {}
+
+    def document(self, name: bytes, keyring: t.Mapping[bytes, bytes]) -> dict[str, t.Any]:
+        """Return the JSON object in a collected record, or an empty one if it is missing or cannot be decrypted."""
+        try:
+            text = self._opened(name, keyring[self._values[name][:4]])
+            found = json.loads(gzip.decompress(text[1:]) if text.startswith(b"G") else text)
+        except (LookupError, ValueError):
+            return {}
+        return found if isinstance(found, dict) else {}
 
     def _opened(self, name: bytes, key: bytes) -> bytes:
         """Decrypt a record of the barrier, or return b"". It starts with the key's term and a version. Version 2 authenticates the name."""
@@ -208,8 +225,8 @@ class SnapshotContents:
         )
 
     def _record(self, data: bytes, start: int, stop: int) -> None:
-        if data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80 and not data.startswith(b"core/", start + 2):
-            return  # a short key outside core/, as nearly all are
+        if data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80 and not data.startswith(self.folders, start + 2):
+            return  # a short key in another folder, as nearly all are
         key = value = b""
         position = start
         while position < stop:
@@ -221,16 +238,19 @@ class SnapshotContents:
                 raise self._damaged()
             if tag == 0x0A:
                 key = data[position : position + size]
-            elif key in KEPT:
+            elif self._keeps(key):
                 value = data[position : position + size]
             position += size
-        if key.startswith(b"core/"):
+        if key.startswith(self.folders):
             self.entry(key, value)
 
+    def _keeps(self, key: bytes) -> bool:
+        return key in KEPT
+
     def entry(self, key: bytes, value: bytes) -> None:
-        """Record one key under `core/` with its value. Database dumps call this directly, because they have no `state.bin`."""
+        """Record one key in `folders` with its value. Database dumps call this directly, because they have no `state.bin`."""
         self._names.add(key)
-        if value and key in KEPT:
+        if value and self._keeps(key):
             self._values[key] = value
 
     def _number(self, data: bytes, position: int, stop: int) -> tuple[int, int]:

@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, TimedOut, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.losses import KeyRecords, Losses, compare
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
@@ -40,10 +41,12 @@ class Restore:
     backup_file: str = ""
     claimed: bool = False  # the database holds a cluster's data already
     served: t.Sequence[str] = ()
+    restored: KeyRecords | None = None
+    losses: Losses = dataclasses.field(default_factory=Losses)  # as of the last `keep_present`
 
     def examine(self) -> Dump:
         """Verify the dump, test the unseal keys on it, and read the servers' states. Raises Refused if it cannot be restored here."""
-        contents = SnapshotContents(self.path)
+        contents = self.restored = KeyRecords(self.path)
         dump = self.database.read(self.path, contents)
         contents.finish()
         if contents.product in (OPENBAO, VAULT):
@@ -95,12 +98,16 @@ class Restore:
         """
         if self.database.tables() is None:
             return
-        path, contents = unused(directory, "dump"), SnapshotContents("the database")
+        path, contents = unused(directory, "dump"), KeyRecords("the database")
         with temporary_file_for(path) as partial:
             dump = self.database.save(partial.name, contents)
             self.claimed = contents.provable
             if self.claimed:
                 self._prove_kinship(contents)
+            if self.claimed and self.restored:
+                for state in (contents, self.restored):
+                    state.unlock([self.shares], [])
+                self.losses = compare(contents, self.restored)
             if keep and dump.entries:
                 publish(partial.name, path)
                 self.backup_file = path

@@ -123,7 +123,7 @@ class Database:
                     if inside:
                         digest.update(line)
                         entries += 1
-                        if contents is not None and line.startswith((b"/core/", b"/\t/core/")):
+                        if contents is not None and line.startswith(contents.folders, 3 if line.startswith(b"/\t") else 1):
                             contents.entry(*_entry(line))
                 elif line.startswith(b"COPY "):
                     header = _COPY.fullmatch(line)

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Reading of a running cluster's seal records from the start of a snapshot."""
+"""Reading of a running cluster's records from a snapshot that is not saved."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import contextlib
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import StateScanner, StopReading
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
@@ -30,3 +30,12 @@ def present_state(leader: Client) -> SnapshotContents | None:
     with contextlib.suppress(StopReading, RaftError):
         leader.download(f"{RAFT}/snapshot", StateScanner(look).feed, only_start=True)
     return contents if contents.provable else None
+
+
+def read_whole(leader: Client, contents: SnapshotContents) -> None:
+    """Pass the leader's whole state to `contents`, without the download counting as a backup. Raise RaftError if that fails."""
+    scanner = StateScanner(contents.feed)
+    with contextlib.suppress(StopReading):
+        leader.download(f"{RAFT}/snapshot", scanner.feed, only_start=True)
+    if not scanner.is_complete:
+        raise ArchiveError(f"the snapshot of {leader.url} ended early")

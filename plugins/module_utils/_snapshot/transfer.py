@@ -40,9 +40,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     shares_in,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, audit, compatibility, stalls
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, audit, compatibility, losses, stalls
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import KEYS_ADVICE, SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state, read_whole
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
@@ -202,14 +202,28 @@ class Restore:
 
         `own_keys_file` has the cluster's unseal keys, which also open its own snapshots.
         """
-        shares = self.shares
-        if own_keys_file and not shares:
-            with contextlib.suppress(KeyStoreError):
-                shares = shares_in(from_file(own_keys_file))
+        shares = self.shares or _stored_shares(own_keys_file)
         stored = self.contents.audit_entries(shares, list(self._seal_keys.values()) if self.contents.seal_type == "static" else [])
         if product == OPENBAO and stored != []:
             self.audit_advice = audit.LIKELY_CAUSE
         return [] if stored is None or wanted is None else audit.compare(self.path, stored, wanted, product)
+
+    def find_losses(self, leader: Client, own_keys_file: str) -> losses.Losses:
+        """Return the revocations and keys that the restore undoes, or the reason why they are unknown. Call it before `send`."""
+        present, restored = losses.KeyRecords(leader.url), losses.KeyRecords(self.path)
+        try:
+            if self.backup_file:
+                archive.check(self.backup_file, present.feed)
+            else:
+                read_whole(leader, present)
+            if present.mounts:
+                archive.check(self.file or self.path, restored.feed)
+                seal_keys = list(self._seal_keys.values()) if self.contents.seal_type == "static" else []
+                for state in (present, restored):
+                    state.unlock([self.shares, _stored_shares(own_keys_file)], seal_keys)
+        except RaftError as exc:
+            return losses.Losses.unknown(f"the present state cannot be read ({exc})")
+        return losses.compare(present, restored)
 
     @functools.cached_property
     def _seal_keys(self) -> dict[str, bytes]:
@@ -523,6 +537,14 @@ class Restore:
 
     def _client(self, url: str) -> Client:
         return Client(url, within(self.cluster.settings, self.waiter))
+
+
+def _stored_shares(path: str) -> t.Sequence[str]:
+    """Return the unseal keys in a file, or none if it is not given or cannot be read."""
+    try:
+        return shares_in(from_file(path)) if path else []
+    except KeyStoreError:
+        return []
 
 
 def _wrong(node: Node) -> str:

@@ -116,7 +116,8 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
     work = Work(lab, tmp_path)
     getattr(work, job)()
     optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()  # The policy default has it, too.
-    assert (asked(work.cluster) - NEEDLESS) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
+    needless = NEEDLESS - {("sys/mounts", "read")} if job == "status" else NEEDLESS  # It looks for PKI mounts.
+    assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
 
 def test_every_policy_is_written_and_tested() -> None:

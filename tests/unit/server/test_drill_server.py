@@ -98,5 +98,5 @@ def test_the_copy_of_a_move_names_an_unknown_mount_whose_plugin_does_not_run(ord
     monkeypatch.setattr(Api, "request", without_plugin)
     monkeypatch.setattr(inventory.Survey, "take", lambda survey: dataclasses.replace(take(survey), settings_only=["one/", "team/two/"]))
     found = {}
-    copy.survey(dataclasses.replace(order, task={"key": "00" * 32, "products": ["holdfast"], "left_behind": []}), found)
+    copy.survey(dataclasses.replace(order, task={"key": "00" * 32, "products": ["holdfast"], "left_behind": [], "samples": {}}), found)
     assert found["result"]["unreadable"] == {"one/": "cannot be used, because its plugin does not run"}

@@ -103,6 +103,14 @@ def test_a_dump_is_saved_as_a_private_file(place: Place) -> None:
     assert len(list(place.folder.iterdir())) == 1
 
 
+def test_a_restore_names_the_revocations_that_it_undoes(place: Place) -> None:
+    place.put("logical/1234/revoked/0a-01", b"x")
+    place.run("saved")
+    place.put("logical/1234/revoked/0a-02", b"x")
+    for check in (True, False):
+        assert place.run("restored", check=check)["undone_revocations"] == {"the mount with the UUID 1234": ["0a:02"]}
+
+
 def test_the_dump_of_another_cluster_is_not_replaced(place: Place) -> None:
     place.run("saved")
     before = (place.folder / "a.dump").read_bytes()

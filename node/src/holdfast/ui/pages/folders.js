@@ -5,9 +5,12 @@ import * as api from "../api.js";
 import { h } from "../dom.js";
 import { Place, TYPES, refuseToken } from "../kv.js";
 import { go, href } from "../navigation.js";
-import { VERBATIM, empty, form, heading, links } from "../widgets.js";
+import { VERBATIM, empty, form, heading, links, table } from "../widgets.js";
 import { breadcrumbs } from "./breadcrumbs.js";
 import { otherSpelling, secretPage } from "./secret.js";
+
+/** @type {Record<string, string>} The engines that have no secrets to browse, by type. */
+const KEY_ENGINES = { pki: "PKI certificates", ssh: "SSH certificates", transit: "Transit encryption" };
 
 /**
  * Create the field for typing a path, for users who may not list the folders above their secrets.
@@ -33,10 +36,14 @@ async function mountsPage() {
     return { name, href: href("secrets", name), kind: "folder", note };
   });
   entries.sort((a, b) => Number(a.name === "cubbyhole/") - Number(b.name === "cubbyhole/") || a.name.localeCompare(b.name));
+  const others = mounts.filter(([, mount]) => mount.type in KEY_ENGINES).sort(([a], [b]) => a.localeCompare(b));
+  const rows = others.map(([name, mount]) => [name, KEY_ENGINES[mount.type], mount.description]);
   return [
     heading("Secrets", h("a", { class: "button", href: href("unwrap") }, "Open a shared secret")),
     pathForm(""),
     links(entries, "Your policies give you access to no secrets."),
+    rows.length > 0 && h("h2", {}, "Engines for the command line and the API"),
+    rows.length > 0 && table(["Path", "Engine", "Description"], rows),
   ];
 }
 

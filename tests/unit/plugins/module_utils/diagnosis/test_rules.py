@@ -11,7 +11,7 @@ import shlex
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, Validity
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell, playbook
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import RULES, diagnose, failure_tolerance
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
@@ -58,6 +58,11 @@ def scheduled(record: Record | None, has_schedule: bool = True) -> dict[str, obj
 
 def stored(age: int, error: str = "") -> Record:
     return Record(every=3600, stored=int(NOW) - age, error=error)
+
+
+def valid(**days: tuple[float, float]) -> dict[str, object]:
+    found = (Validity(kind, "pki/", "root", NOW + start * DAY, NOW + end * DAY) for kind, (start, end) in days.items())
+    return {"observed": {"validities": tuple(found)}}
 
 
 # The facts, the findings as "rule server", and the beginning of each command.
@@ -284,6 +289,10 @@ CASES = {
         ["snapshot_overdue "],
         ["snapshot_schedule"],
     ),
+    "a CA expires": (valid(ca=(-300, 29), crl=(-1, 2)), ["ca_expiring "], []),
+    "a short-lived CA is new, and its CRL is about to be rebuilt": (valid(ca=(-3, 20), crl=(-2.51, 0.49)), [], []),
+    "a CRL expires": (valid(ca=(-300, 31), crl=(-2.8, 0.2)), ["crl_expiring "], []),
+    "a CA and its CRL have expired": (valid(ca=(-300, -9), crl=(-9, -6)), ["ca_expiring "], []),
     "no snapshot job has run": (scheduled(Record()), ["snapshot_overdue "], ["snapshot_schedule"]),
     "no snapshot was ever stored": (scheduled(Record(every=3600, error="403")), ["snapshot_overdue "], ["snapshot_schedule"]),
     "one snapshot has failed": (scheduled(stored(4000, "403")), ["snapshot_failing "], ["snapshot_schedule"]),
