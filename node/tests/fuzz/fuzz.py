@@ -27,7 +27,7 @@ SHORT = 60  # seconds; shorter runs have no time to load the inputs of earlier r
 PARSERS = [  # instrumented modules; the rest would add seconds to every start
     *(
         f"holdfast.{room}"
-        for room in ("cluster.ca", "config", "consensus", "hcl", "http", "logical", "snapshot", "state")
+        for room in ("cluster.ca", "config", "consensus", "engines", "hcl", "http", "logical", "snapshot", "state")
     ),
     *(f"holdfast.core.{module}" for module in ("acl", "paths", "policy_hcl")),
 ]

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import subprocess
 import time
 from pathlib import Path
@@ -16,6 +17,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from holdfast.engines.asymmetric import private_bytes
 from holdfast.engines.pki.encoding import pem, serial_text
+from holdfast.logical.fields import format_time
 from tests.mounts import Mounted
 
 HOUR = 3600
@@ -59,7 +61,7 @@ async def test_openssl_accepts_the_chain_and_sees_revocations(
         (tmp_path / "sub").write_text(leaf["issuing_ca"])
         command = ["openssl", "verify", "-x509_strict", "-crl_check_all", "-CAfile", "trusted", "-untrusted", "sub"]
         done = subprocess.run(command, input=leaf["certificate"], cwd=tmp_path, capture_output=True, text=True)
-        return done.stdout + done.stderr
+        return f"{done.stdout}{done.stderr}"
 
     asked = await pki.write("intermediate/generate/internal", common_name="Sub", key_type=key_type)
     signed = await pki.write("root/sign-intermediate", csr=asked["csr"], ttl="100h", max_path_length=0)
@@ -188,6 +190,7 @@ async def test_bad_input_is_refused_by_name_and_changes_nothing(pki: Mounted) ->
             ("allowed_future_names", "a"),
             ("key_bits", 16384),
             ("policy_identifiers", "[1]"),
+            ("policy_identifiers", r'[{"oid": "1.2", "notice": "\ud800"}]'),
             ("allowed_ip_sans_cidr", "x"),
             ("not_after_bound", "ttl"),
         ],
@@ -201,7 +204,7 @@ async def test_bad_input_is_refused_by_name_and_changes_nothing(pki: Mounted) ->
         ],
         "root/generate/existing": [("issuer_name", "root"), ("common_name", ""), ("permitted_ip_ranges", "x")],
         "config/urls": [("ocsp_servers", "http://a"), ("crl_distribution_points", "crl")],
-        "config/crl": [("enable_delta", True), ("expiry", "0")],
+        "config/crl": [("enable_delta", True), ("expiry", "0"), ("auto_rebuild_grace_period", 0.5)],
         "issuer/root": [("usage", "all"), ("revocation_signature_algorithm", "Ed25519")],
         "revoke": [("serial_number", "../config"), ("certificate", csr())],
     }
@@ -210,3 +213,65 @@ async def test_bad_input_is_refused_by_name_and_changes_nothing(pki: Mounted) ->
         for field, value in listed:
             assert field in await pki.refusal(path, **{"common_name": "a.example.com", field: value})
     assert await pki.node.stored("logical/") == before
+
+
+async def test_a_revoked_issuer_stays_on_the_crl_after_its_deletion(pki: Mounted) -> None:
+    signed = await pki.write("root/sign-intermediate", csr=csr(), ttl="1h")
+    (name,) = (await pki.write("issuers/import/cert", pem_bundle=signed["certificate"]))["imported_issuers"]
+    await pki.write(f"issuer/{name}/revoke")
+    await pki.node.done("DELETE", f"pki/issuer/{name}")
+    assert await revoked(pki) == {signed["serial_number"]}
+    assert await pki.keys("certs/revoked") == [signed["serial_number"]]
+
+
+@pytest.mark.parametrize("field", ["not_before", "not_after"])
+async def test_sign_verbatim_keeps_the_bounds_of_its_role(pki: Mounted, field: str) -> None:
+    await pki.node.done("PATCH", "pki/roles/web", {f"{field}_bound": "forbid"})
+    soon = format_time(time.time() + 60)
+    assert f"{field}_bound" in await pki.refusal("sign-verbatim/web", csr=csr(), **{field: soon})
+
+
+async def test_a_fraction_of_a_second_is_not_the_default_ttl(pki: Mounted) -> None:
+    assert (await issue(pki, ttl="500ms"))["expiration"] <= time.time() + 1
+
+
+@pytest.mark.parametrize(
+    ("path", "field", "denied", "sent"),
+    [
+        ("issue/web", "ip_sans", "192.0.2.1", "::ffff:c000:201"),
+        ("sign-verbatim", "ext_key_usage", "CodeSigning", "codesigning"),
+        ("roles/web", "key_usage", "CertSign", "CERTSIGN"),
+        ("roles/web", "cn_validations", "disabled", "Disabled"),
+    ],
+)
+async def test_a_policy_denies_each_spelling(pki: Mounted, path: str, field: str, denied: str, sent: str) -> None:
+    rule = f'capabilities = ["update"], denied_parameters = {{ {field} = ["{denied}"] }}'
+    token = await pki.node.token_with(f'path "pki/*" {{ {rule} }}')
+    assert (await pki.node.call("POST", f"pki/{path}", {field: sent}, token))[0] == 403
+
+
+async def test_oversized_input_is_refused(pki: Mounted) -> None:
+    """Refuse what would block the event loop, and a certificate that would be too large to be revoked."""
+    await pki.write("roles/any", allow_any_name=True, allowed_user_ids="*", key_type="ec", ttl="1h")
+    for path, field, value, reason in (
+        ("issue/any", "alt_names", ["ü" * 30] * 100, "outside ASCII"),
+        ("issue/any", "alt_names", ["a" * 2000 + "@b"] * 40, "in all"),
+        ("issue/any", "user_ids", ["€" * 2000] * 30, "too large"),
+        ("roles/new", "ou", list(range(101)), "more than"),
+        ("sign/any", "csr", pem("CERTIFICATE REQUEST", bytes(70_000)), "more than"),
+        ("keys/import", "pem_bundle", pem("OPENSSH PRIVATE KEY", bytes(70_000)), "more than"),
+    ):
+        error = await pki.refusal(path, **{"common_name": "a", field: value})
+        assert field in error
+        assert reason in error
+
+
+async def test_other_tasks_run_while_many_names_are_checked(pki: Mounted) -> None:
+    domains = ",".join(f"d{number}.com" for number in range(5000))
+    await pki.node.done("PATCH", "pki/roles/web", {"allowed_domains": f"{domains},example.com", "no_store": True})
+    task, turns = asyncio.create_task(issue(pki, alt_names="a.example.com," * 400)), 0
+    while not task.done():
+        await asyncio.sleep(0)
+        turns += 1
+    assert task.result()["certificate"]
+    assert turns > 5

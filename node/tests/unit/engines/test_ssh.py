@@ -85,3 +85,23 @@ async def test_bad_input_is_refused_by_name(ssh: Mounted, tmp_path: Path) -> Non
         assert "valid_principals" in await ssh.refusal("sign/any", **good | {"valid_principals": names})
     for field, value in (("key_type", "otp"), ("algorithm_signer", "ssh-rsa"), ("cidr_list", "10.0.0.0/8")):
         assert field in await ssh.refusal("roles/new", **ROLE | {field: value})
+
+
+@pytest.mark.parametrize(
+    ("path", "field", "good", "bad"),
+    [
+        ("issue/any", "valid_principals", ["dev-a", "dev-b"], ["dev-a,root"]),
+        ("issue/any", "critical_options", {"force-command": "id"}, [{"force-command": "sh"}]),
+        ("roles/any", "allowed_users", "dev-a,dev-b", "dev-a,root"),
+    ],
+)
+async def test_a_policy_limits_each_spelling(ssh: Mounted, path: str, field: str, good: Any, bad: Any) -> None:
+    await ssh.write("config/ca", key_type="ed25519")
+    token = await ssh.node.token_with("""path "ssh/*" {
+        capabilities = ["update"]
+        allowed_parameters = { valid_principals = ["dev-*"], allowed_users = ["dev-*"], "*" = [] }
+        denied_parameters = { critical_options = ["force-command=sh"] }
+    }""")
+    body = ROLE if path == "roles/any" else {"key_type": "ed25519", "valid_principals": "dev-a"}
+    await ssh.node.done("POST", f"ssh/{path}", {**body, field: good}, token)
+    assert (await ssh.node.call("POST", f"ssh/{path}", {**body, field: bad}, token))[0] in (400, 403)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import json
 from typing import Any
 
 import pytest
@@ -116,3 +117,12 @@ async def test_a_key_rotates_by_itself(transit: Mounted, clocks: Any) -> None:
 async def test_bad_input_is_refused_by_name(transit: Mounted, path: str, field: str, value: Any) -> None:
     assert field in await transit.refusal(path, **{"plaintext": DATA, "input": DATA, field: value})
     assert await transit.keys("keys") == ["app"]
+
+
+@pytest.mark.parametrize("change", [{"type": 8}, {"latest_version": 2}, {"name": "a" * 40_000}])
+async def test_a_backup_must_fit_its_own_description(transit: Mounted, change: dict[str, Any]) -> None:
+    await transit.write("keys/app/config", exportable=True, allow_plaintext_backup=True)
+    backup = json.loads(base64.b64decode((await transit.read("backup/app"))["backup"]))
+    backup["policy"].update(change)
+    text = base64.b64encode(json.dumps(backup).encode()).decode()
+    assert "invalid backup" in await transit.refusal("restore", backup=text, force=True)

@@ -19,7 +19,7 @@ from holdfast.engines.asymmetric import PrivateKey, PublicKey
 from holdfast.engines.pki import encoding
 from holdfast.engines.pki.authority import Issuer, extension
 from holdfast.engines.pki.extensions import Extension
-from holdfast.engines.pki.names import Csr, Names
+from holdfast.engines.pki.names import Csr, Names, checked_name
 from holdfast.engines.pki.rules import Validity
 from holdfast.engines.pki.schemas import Role
 from holdfast.framework.records import Record
@@ -28,6 +28,7 @@ from holdfast.logical.response import ApiError
 
 _HASHES = {256: hashes.SHA256(), 384: hashes.SHA384(), 512: hashes.SHA512()}
 _CURVE_HASHES = {384: 384, 521: 512}
+_MAX_BYTES = 131_072  # A certificate must fit into the request and the record of its revocation.
 
 
 def scheme(key: PrivateKey, bits: int = 0, pss: bool = False) -> dict[str, Any]:
@@ -52,7 +53,9 @@ def parse_ca(der: bytes, field: str) -> x509.Certificate:
             raise ApiError(400, f"invalid {field}: {certificate.subject.rfc4514_string()[:200]} is not a CA")
         asymmetric.checked_public(certificate.public_key(), field)
         # Clients compare names byte by byte, so the library must be able to write them as they are.
-        if any(name.public_bytes() not in der for name in (certificate.subject, certificate.issuer)):
+        if any(
+            checked_name(name, field).public_bytes() not in der for name in (certificate.subject, certificate.issuer)
+        ):
             raise ValueError
         if certificate.not_valid_after_utc < certificate.not_valid_before_utc:
             raise ValueError
@@ -97,7 +100,12 @@ class Draft:
             extensions=list(self.extensions.values()),
         )
         with asymmetric.reading("csr", "names and extensions that a certificate can have"):
-            return await asymmetric.using(key, lambda: builder.sign(key, **self._scheme(key)))
+            certificate = await asymmetric.using(key, lambda: builder.sign(key, **self._scheme(key)))
+        if len(certificate.public_bytes(Encoding.DER)) > _MAX_BYTES:
+            raise ApiError(
+                400, "the certificate is too large; ask for fewer alt_names, uri_sans, other_sans or user_ids"
+            )
+        return certificate
 
     async def request(self, key: PrivateKey) -> x509.CertificateSigningRequest:
         """Return a CSR for this draft."""

@@ -14,6 +14,7 @@ _UTC_TIME, _GENERALIZED_TIME = 0x17, 0x18
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----END \1-----", re.ASCII)
 _SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
 _MAX_BLOCKS = 100
+MAX_IMPORT_BYTES = 65_536  # For a CSR, a CA or a key. Parsing a larger one could block the event loop.
 _FIRST_YEAR, _LAST_SHORT_YEAR = 1950, 2049
 
 
@@ -59,10 +60,10 @@ def pem(label: str, der: bytes) -> str:
     return "\n".join([f"-----BEGIN {label}-----", *lines, f"-----END {label}-----"])
 
 
-def pem_blocks(text: str, field: str) -> list[tuple[str, bytes]]:
+def pem_blocks(text: str, field: str, longest: int = 0) -> list[tuple[str, bytes]]:
     """Return the label and content of each PEM block. Text between them and any white space are ignored.
 
-    Raises ApiError 400 if there is none, or if one is damaged.
+    Raises ApiError 400 if there is none, or if one is damaged or has more than `longest` bytes.
     """
     if text.count("-----BEGIN") > _MAX_BLOCKS:
         raise ApiError(400, f"invalid {field}: it has more than {_MAX_BLOCKS} PEM blocks")
@@ -74,6 +75,8 @@ def pem_blocks(text: str, field: str) -> list[tuple[str, bytes]]:
         found = []
     if not found or not len(found) == text.count("-----BEGIN") == text.count("-----END"):
         raise ApiError(400, f"invalid {field}: expected complete PEM blocks, each from -----BEGIN to -----END")
+    if longest and any(len(der) > longest for _, der in found):
+        raise ApiError(400, f"invalid {field}: a PEM block has more than {longest} bytes")
     return found
 
 

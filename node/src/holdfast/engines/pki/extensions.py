@@ -99,6 +99,7 @@ def _policy(given: Mapping[str, str]) -> x509.PolicyInformation:
         raise ValueError
     qualifiers: list[str | x509.UserNotice] = [given["cps"]] if given.get("cps") else []
     if given.get("notice"):
+        given["notice"].encode()  # This refuses half of a surrogate pair, which JSON can express.
         qualifiers.append(x509.UserNotice(None, given["notice"]))
     return x509.PolicyInformation(x509.ObjectIdentifier(given["oid"]), qualifiers or None)
 

@@ -12,7 +12,7 @@ from holdfast.engines import asymmetric
 from holdfast.engines.key_engine import list_route
 from holdfast.engines.pki import extensions, rules
 from holdfast.engines.pki.certificates import Draft, Output
-from holdfast.engines.pki.names import Csr, Names
+from holdfast.engines.pki.names import Csr, Names, address_text
 from holdfast.engines.pki.schemas import ROLE, ROLE_PREFIX, Role
 from holdfast.engines.pki.store import Store, stored_certificate
 from holdfast.framework.records import encode, load
@@ -24,7 +24,7 @@ from holdfast.logical.response import ApiError, Response
 REQUEST = (
     Parameter("common_name", help="The common name."),
     Parameter("alt_names", "[]string", "Further host names and email addresses."),
-    Parameter("ip_sans", "[]string", "IP addresses."),
+    Parameter("ip_sans", "[]string", "IP addresses.", normalize=address_text),
     Parameter("uri_sans", "[]string", "URIs."),
     Parameter("other_sans", "[]string", "Other names, as OID;UTF8:value."),
     Parameter("serial_number", help="A serial number in the subject."),
@@ -41,7 +41,16 @@ NEW_KEY = (Parameter("key_type", help="rsa, ec or ed25519."), Parameter("key_bit
 SIGNATURE = ("key_usage", "ext_key_usage", "ext_key_usage_oids", "signature_bits", "use_pss")
 _LEAF = (*REQUEST, Parameter("remove_roots_from_chain", "bool", "Leave self-signed certificates out of ca_chain."))
 _VERBATIM = (*SIGNATURE, "basic_constraints_valid_for_non_ca")
-_FROM_ROLE = ("ttl", "max_ttl", "not_before_duration", "no_store", "issuer_ref", "basic_constraints_valid_for_non_ca")
+_FROM_ROLE = (
+    "ttl",
+    "max_ttl",
+    "not_before_duration",
+    "not_before_bound",
+    "not_after_bound",
+    "no_store",
+    "issuer_ref",
+    "basic_constraints_valid_for_non_ca",
+)
 
 
 def role_parameters(*names: str) -> list[Parameter]:
@@ -104,7 +113,7 @@ async def _certify(
     data, values = request.data, role.values
     output, names = Output.of(data), Names.requested(values, data, csr)
     without_roots = fields.boolean(data, "remove_roots_from_chain")
-    rules.check_names(values, names, request.sender)
+    await rules.check_names(values, names, request.sender)
     draft, private = Draft(role, names), None
     if csr is None:
         chosen = data if values["key_type"] == "any" else values

@@ -34,6 +34,9 @@ SUBJECT = {
 _PRINTABLE = re.compile(r"[A-Za-z0-9 '()+,./:=?-]*")
 _OTHER = re.compile(r"([0-9.]+);UTF-?8:(.*)", re.IGNORECASE)
 _MAX_NAMES, _MAX_CHARS, _MAX_DNS_CHARS, _MAX_LABEL_CHARS = 1000, 2048, 253, 63
+_MAX_TOTAL_CHARS = 65_536
+_MAX_NON_ASCII_CHARS = 2048  # Punycode is slow.
+MAX_SUBJECT_VALUES = 100
 
 # OpenBao issues a common name of more than 64 characters, which many host names in Kubernetes have.
 warnings.filterwarnings("ignore", "Attribute's length must be")
@@ -51,11 +54,11 @@ class Csr:
     def parse(cls, text: str) -> Csr:
         """Parse the field `csr`. Raises ApiError 400."""
         with reading("csr", "a certificate signing request in PEM"):
-            request = x509.load_der_x509_csr(encoding.pem_blocks(text, "csr")[0][1])
+            request = x509.load_der_x509_csr(encoding.pem_blocks(text, "csr", encoding.MAX_IMPORT_BYTES)[0][1])
             key = checked_public(request.public_key(), "csr")
             if not request.is_signature_valid:
                 raise ApiError(400, "invalid csr: its signature is wrong, or uses a weaker hash than SHA-256")
-            return cls(key, request.subject, request.extensions)
+            return cls(key, checked_name(request.subject, "csr"), request.extensions)
 
     def attribute(self, oid: x509.ObjectIdentifier) -> list[str]:
         """Return the subject's values of one type."""
@@ -96,7 +99,10 @@ class Names:
         if names.common and not fields.boolean(data, "exclude_cn_from_sans"):
             names._add(names.common, "common_name")
         if from_csr is None:
-            names.ignored = [name for name in _listed(data, "alt_names") if not names._add(name, "alt_names")]
+            further = _listed(data, "alt_names")
+            if sum(len(name) - len(name.encode("ascii", "ignore")) for name in further) > _MAX_NON_ASCII_CHARS:
+                raise ApiError(400, "invalid alt_names: too many characters are outside ASCII; send them as Punycode")
+            names.ignored = [name for name in further if not names._add(name, "alt_names")]
             names.uris = _listed(data, "uri_sans", ascii_only=True)
             with reading("ip_sans", "IP addresses"):
                 names.addresses = [_address(text) for text in _listed(data, "ip_sans")]
@@ -174,6 +180,21 @@ def other_name(text: str, field: str) -> tuple[str, str]:
         return x509.ObjectIdentifier(found[1]).dotted_string, found[2]
 
 
+def checked_name(name: x509.Name, field: str) -> x509.Name:
+    """Return a subject or an issuer's name. Raises ApiError 400 if it has too many values."""
+    if len(name) > MAX_SUBJECT_VALUES:
+        raise ApiError(400, f"invalid {field}: a subject has more than {MAX_SUBJECT_VALUES} values")
+    return name
+
+
+def address_text(text: str) -> str:
+    """Return the one spelling of an IP address that policies compare. Any other text stays as it is."""
+    try:
+        return str(_address(text))
+    except ValueError:
+        return text
+
+
 def _address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
     if "%" in text:  # A certificate cannot hold a zone.
         raise ValueError
@@ -197,6 +218,8 @@ def _listed(data: Mapping[str, Any], field: str, *, ascii_only: bool = False) ->
 def _bounded(names: list[str], field: str, *, ascii_only: bool = False) -> list[str]:
     if len(names) > _MAX_NAMES:
         raise ApiError(400, f"invalid {field}: it has more than {_MAX_NAMES} names")
+    if sum(map(len, names)) > _MAX_TOTAL_CHARS:
+        raise ApiError(400, f"invalid {field}: its names have more than {_MAX_TOTAL_CHARS} characters in all")
     for name in names:
         if len(name) > _MAX_CHARS or not name.isprintable() or (ascii_only and not name.isascii()):
             kind = "ASCII characters" if ascii_only else "characters"

@@ -137,7 +137,7 @@ async def _sign_intermediate(store: Store, request: MountRequest) -> Response:
 
 async def _bundle(data: Mapping[str, Any], field: str) -> tuple[list[x509.Certificate], list[PrivateKey]]:
     certificates, keys = [], []
-    for label, der in encoding.pem_blocks(fields.string(data, field), field):
+    for label, der in encoding.pem_blocks(fields.string(data, field), field, encoding.MAX_IMPORT_BYTES):
         await asyncio.sleep(0)
         if label.endswith("PRIVATE KEY"):
             with asymmetric.reading(field, "an RSA, ECDSA or Ed25519 key without a password"):

@@ -5,15 +5,16 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from holdfast.engines.asymmetric import PublicKey, describe
 from holdfast.engines.pki.encoding import parse_time
 from holdfast.engines.pki.names import HOSTNAME, LABEL, Names, other_name, to_ascii
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.caller import Caller
-from holdfast.framework.records import Record
+from holdfast.framework.records import SECOND, Record, nanoseconds
 from holdfast.logical import fields, globs
 from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
@@ -24,7 +25,7 @@ _LOCAL = ("localhost", "localdomain")
 _BACKDATE_S = 30
 
 
-def check_names(role: Record, names: Names, caller: Caller) -> None:
+async def check_names(role: Record, names: Names, caller: Caller) -> None:
     """Refuse a name that the role does not allow. It makes no difference whether it came from a CSR."""
     if role["require_cn"] and not names.common:
         raise ApiError(
@@ -35,34 +36,35 @@ def check_names(role: Record, names: Names, caller: Caller) -> None:
         kind = "email" if "@" in names.common else "hostname"
         if kind not in role["cn_validations"] or not _allows(role, domains, names.common, caller):
             raise _refusal("common name", names.common)
+    with TimeSlicer() as rest:  # Each of many names may be compared with thousands of patterns.
+        for label, name, is_allowed in _verdicts(role, domains, names, caller):
+            if not is_allowed:
+                raise _refusal(label, name)
+            await rest()
+
+
+def _verdicts(role: Record, domains: Sequence[str], names: Names, caller: Caller) -> Iterator[tuple[str, str, bool]]:
+    """Yield the kind and text of each name but the common one, and whether the role allows it."""
     for label, listed in (("subject alternate name", names.dns), ("email address", names.emails)):
         for name in listed:
-            if ("@" in name) != (listed is names.emails) or not _allows(role, domains, name, caller):
-                raise _refusal(label, name)
+            yield label, name, ("@" in name) == (listed is names.emails) and _allows(role, domains, name, caller)
     networks = [ipaddress.ip_network(one) for one in role["allowed_ip_sans_cidr"]] if names.addresses else []
     for address in names.addresses:
-        if not role["allow_ip_sans"] or (networks and not any(address in network for network in networks)):
-            raise _refusal("ip_sans: address", str(address))
+        is_inside = not networks or any(address in network for network in networks)
+        yield "ip_sans: address", str(address), role["allow_ip_sans"] and is_inside
     uris = _patterns(role, "allowed_uri_sans", caller)
     for uri in names.uris:
-        if not _matches(uri, uris):
-            raise _refusal("uri_sans: URI", uri)
-    _check_other_names(role, names)
-
-
-def _check_other_names(role: Record, names: Names) -> None:
-    if names.serial and not _matches(names.serial, role["allowed_serial_numbers"]):
-        raise _refusal("serial_number", names.serial)
+        yield "uri_sans: URI", uri, _matches(uri, uris)
+    if names.serial:
+        yield "serial_number", names.serial, _matches(names.serial, role["allowed_serial_numbers"])
+    users = role["allowed_user_ids"]
     for user in names.user_ids:
-        if user.lower() not in map(str.lower, role["allowed_user_ids"]) and not _matches(
-            user, role["allowed_user_ids"]
-        ):
-            raise _refusal("user_id", user)
+        yield "user_id", user, user.lower() in map(str.lower, users) or _matches(user, users)
     if names.others and role["allowed_other_sans"] != ["*"]:
         allowed = [other_name(text, "allowed_other_sans") for text in role["allowed_other_sans"]]
         for oid, value in names.others:
-            if not _matches(value, (pattern for own, pattern in allowed if own == oid)):
-                raise _refusal("other_sans: name", f"{oid};UTF8:{value}")
+            patterns = (pattern for own, pattern in allowed if own == oid)
+            yield "other_sans: name", f"{oid};UTF8:{value}", _matches(value, patterns)
 
 
 def _allows(role: Record, domains: Sequence[str], name: str, caller: Caller) -> bool:
@@ -170,7 +172,7 @@ def _start(role: Record, data: Mapping[str, Any], now: float) -> float:
 
 
 def _end(role: Record, data: Mapping[str, Any], limits: TtlLimits, now: float) -> tuple[float, list[str]]:
-    asked, fixed = int(fields.duration(data, "ttl")), role["not_after"] or fields.string(data, "not_after")
+    asked, fixed = nanoseconds(data, "ttl") // SECOND, role["not_after"] or fields.string(data, "not_after")
     ttl, longest = asked or role["ttl"] or limits.default, role["max_ttl"] or limits.longest
     if not fixed:
         if ttl <= longest:

@@ -8,12 +8,13 @@ import ipaddress
 import json
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from holdfast.engines.asymmetric import reading, size_for
 from holdfast.engines.pki import extensions
 from holdfast.engines.pki.encoding import parse_time
-from holdfast.engines.pki.names import SUBJECT, other_name
+from holdfast.engines.pki.names import MAX_SUBJECT_VALUES, SUBJECT, other_name
 from holdfast.engines.pki.rules import NAMED_BOUNDS
 from holdfast.framework.records import SECOND, Record, texts
 from holdfast.framework.schema import Field, Schema, flag, number, period, text, words
@@ -57,10 +58,16 @@ def _urls(data: Mapping[str, Any], name: str) -> list[str]:
 
 def _duration_text(name: str, about: str, default: str) -> Field:
     def parse(data: Mapping[str, Any], _: str) -> str:
-        fields.duration(data, name)
-        return fields.string(data, name) or default
+        value = fields.string(data, name) or default
+        fields.duration({name: value}, name)  # The number 0.5 is a duration, but the text that is stored is none.
+        return value
 
     return text(name, about, default, parse=parse, show=lambda value: value or default)
+
+
+def _caseless(name: str, about: str, *default: str, **more: Any) -> Field:
+    field = words(name, about, *default, **more)
+    return replace(field, parameter=replace(field.parameter, normalize=str.lower))
 
 
 ROLE = Schema(
@@ -87,7 +94,7 @@ ROLE = Schema(
     text("serial_number_source", "json ignores that of a CSR.", sparse=True, choices=("", "json-csr", "json")),
     words("allowed_user_ids", "The allowed user IDs in the subject, with *."),
     flag("require_cn", "Require a common name.", True),
-    words(
+    _caseless(
         "cn_validations",
         "The kinds of common name: email and hostname, or disabled for any text.",
         *_CN_KINDS,
@@ -103,8 +110,10 @@ ROLE = Schema(
     number("key_bits", "The size of a new key, and the least size of a CSR's."),
     number("signature_bits", "The size of the hash: 256, 384 or 512."),
     flag("use_pss", "Sign with PSS, if the issuer has an RSA key."),
-    words("key_usage", "The key usages.", "DigitalSignature", "KeyAgreement", "KeyEncipherment", key="key_usage_list"),
-    words("ext_key_usage", "The extended key usages.", key="extended_key_usage_list"),
+    _caseless(
+        "key_usage", "The key usages.", "DigitalSignature", "KeyAgreement", "KeyEncipherment", key="key_usage_list"
+    ),
+    _caseless("ext_key_usage", "The extended key usages.", key="extended_key_usage_list"),
     words("ext_key_usage_oids", "Further extended key usages."),
     *(flag(name, f"Add the extended key usage {use}.", use.endswith("auth")) for name, use in extensions.FLAGS.items()),
     words("policy_identifiers", "The certificate policies.", parse=_policies),
@@ -191,6 +200,8 @@ class Role:
                 parse_time(values[name], name)
         for other in values["allowed_other_sans"] if values["allowed_other_sans"] != ["*"] else ():
             other_name(other, "allowed_other_sans")
+        if crowded := [name for name in SUBJECT if len(values[name]) > MAX_SUBJECT_VALUES]:
+            raise ApiError(400, f"invalid {crowded[0]}: it has more than {MAX_SUBJECT_VALUES} values")
         self.extensions = list(extensions.of_role(values))
 
     @classmethod

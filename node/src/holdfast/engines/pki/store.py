@@ -33,6 +33,17 @@ def stored_certificate(certificate: x509.Certificate) -> dict[str, bytes]:
     return {CERTS + serial_text(certificate.serial_number, "-"): certificate.public_bytes(Encoding.DER)}
 
 
+async def signers(issuers: Mapping[str, Issuer], certificate: x509.Certificate) -> list[str]:
+    """Return the IDs of the issuers that have signed a certificate, without blocking the event loop."""
+    found, wanted = [], certificate.issuer
+    for name, issuer in sorted(issuers.items()):
+        if issuer.subject == wanted:
+            await asyncio.sleep(0)
+            if issuer.has_signed(certificate):
+                found.append(name)
+    return found
+
+
 class Store(KeyEngine):
     """One mount. `tidy_status` describes this server's last tidy, which began at the clock's time `tidied`."""
 
@@ -75,19 +86,33 @@ class Store(KeyEngine):
         async def attempt() -> T:
             authority, version = await self._load_authority()
             before = {key: encode(record) for key, record in authority.records().items()}
-            result, parents = change(authority), {}
-            with TimeSlicer() as rest:
-                for name, issuer in authority.issuers.items():
-                    parents[name] = authority.parents(issuer)
-                    await rest()
-            authority.link(parents)
+            earlier, result = dict(authority.issuers), change(authority)
+            authority.link(
+                {name: await signers(authority.issuers, one.certificate) for name, one in authority.issuers.items()}
+            )
             after = {key: encode(record) for key, record in authority.records().items()}
             puts = {key: value for key, value in after.items() if value != before.get(key) or key == ISSUERS_KEY}
+            puts |= await self._issuer_revocations(earlier | authority.issuers)
             await self.publish({ISSUERS_KEY: version}, {**puts, **more}, before.keys() - after.keys())
             self._authority = None
             return result
 
         return await self.exclusively(attempt)
+
+    async def _issuer_revocations(self, issuers: Mapping[str, Issuer]) -> dict[str, bytes]:
+        """Return the missing entries that keep revoked issuers on their parents' CRLs after they are deleted."""
+        found = {}
+        for name, issuer in issuers.items():
+            key = REVOKED + serial_text(issuer.certificate.serial_number, "-")
+            if not issuer.record.get("revoked") or await self.view.get(key):
+                continue
+            ((place, der),) = stored_certificate(issuer.certificate).items()
+            parents, stored = await signers(issuers, issuer.certificate), await self.view.get(place)
+            # Another CA may have given the same serial number to another certificate.
+            if parents and name not in parents and (stored is None or stored.value == der):
+                record = crl.revocation(issuer.certificate, parents[0], issuer.record["revocation_time"])
+                found.update({key: encode(record), place: der})
+        return found
 
     async def publish(
         self, expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()

@@ -154,7 +154,7 @@ class Ssh(KeyEngine):
             "roles/*role",  # A name may contain @.
             {READ: _read_role, UPDATE: _write_role, DELETE: _delete_role},
             "Read, replace or delete a role.",
-            parameters=ROLE.parameters,
+            parameters=roles.PARAMETERS,
         ),
         MountRoute(
             "sign/*role",

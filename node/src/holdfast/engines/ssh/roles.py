@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from holdfast.engines.asymmetric import describe
@@ -13,7 +14,7 @@ from holdfast.framework.caller import TEMPLATE, Caller
 from holdfast.framework.records import SECOND, Record, nanoseconds, texts
 from holdfast.framework.schema import Field, Schema, flag, period, text
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import MAX_STRING_CHARS, Parameter
 from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
 
@@ -31,11 +32,15 @@ def _ttl(name: str, about: str) -> Field:
     )
 
 
-def _options(data: Mapping[str, Any], name: str) -> dict[str, str]:
+def _default_options(data: Mapping[str, Any], name: str) -> dict[str, str]:
     value = data.get(name)
     if isinstance(value, list) and all(isinstance(part, dict) for part in value):  # As HCL writes a map.
         value = {key: item for part in value for key, item in part.items()}
-    found = fields.pairs({name: value}, name) or {}
+    return _options({name: value}, name)
+
+
+def _options(data: Mapping[str, Any], name: str) -> dict[str, str]:
+    found = fields.pairs(data, name) or {}
     _check_texts(found, name)
     _check_texts(found.values(), name)
     return found
@@ -52,7 +57,7 @@ def _lengths(data: Mapping[str, Any], name: str) -> dict[str, list[int]]:
 
 
 def _map(name: str, about: str, **more: Any) -> Field:
-    return Field(Parameter(name, "map", about), show=lambda value: value or {}, **{"parse": _options, **more})
+    return Field(Parameter(name, "map", about), show=lambda value: value or {}, **{"parse": _default_options, **more})
 
 
 ROLE = Schema(
@@ -91,6 +96,11 @@ ROLE = Schema(
         text(name, "Not supported.", unsupported=NO_PASSWORDS, sparse=True)
         for name in ("cidr_list", "exclude_cidr_list")
     ),
+)
+# These are stored as texts, but a policy must check each name between their commas.
+_LISTS = ("allowed_users", "default_user", "allowed_domains", "allowed_critical_options", "allowed_extensions")
+PARAMETERS = tuple(
+    replace(one, kind="[]string", longest=MAX_STRING_CHARS) if one.name in _LISTS else one for one in ROLE.parameters
 )
 
 
@@ -169,10 +179,10 @@ class Grant:
 
     def _checked_principals(self, asked: list[str]) -> list[str]:
         role, is_user = self._role, self._kind == "user"
+        if any("," in name for name in asked):  # A policy has checked each item as one name.
+            raise ApiError(400, "invalid valid_principals: an item of a list cannot contain a comma")
         uses_default = is_user and not any(asked) and role["default_user"]
-        principals = sorted(
-            set(self._listed("default_user") if uses_default else fields.parts(",".join(asked), "valid_principals"))
-        )
+        principals = sorted(set(self._listed("default_user") if uses_default else filter(None, asked)))
         _check_texts(principals, "valid_principals")
         if not principals and (uses_default or not role["allow_empty_principals"]):
             raise ApiError(400, "valid_principals is empty, and the role has no default_user for this caller")

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import json
 import re
 from collections.abc import Callable, Iterable
@@ -19,12 +20,13 @@ from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.records import Record, encode, load
 from holdfast.framework.routes import DELETE, NAME, READ, UPDATE, MountRequest, MountRoute
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import MAX_STRING_CHARS, Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage import types
 from holdfast.storage.types import ABSENT, PreconditionFailed
 
 _NOT_FOUND = "encryption key not found"
+_MAX_VERSIONS = 10_000  # More real versions than this do not fit into a backup.
 
 
 async def find(engine: KeyEngine, name: str) -> Key | None:
@@ -177,25 +179,32 @@ async def _restore(engine: KeyEngine, request: MountRequest) -> None:
         entries = key.entries(key.record["name"])
     if fields.boolean(request.data, "force"):
         await engine.view.transaction({}, entries)
-    elif not await add(engine, key):
-        raise ApiError(400, f'key "{key.record["name"]}" already exists; choose another name, or set force')
+    elif not await add(engine, key):  # Clients expect OpenBao's status.
+        raise ApiError(500, f'key "{key.record["name"]}" already exists; choose another name, or set force')
 
 
 async def _from_backup(backup: Record, name: str | None) -> Key:
-    """Return the key in a backup, after using each of its versions once."""
+    """Return the key in a backup, after checking each of its versions."""
     if problem := keys.problem(backup["policy"]):
         raise ApiError(400, f"invalid backup: {problem}")
+    if max(len((backup[part] or {}).get("keys") or ()) for part in ("policy", "archived_keys")) > _MAX_VERSIONS:
+        raise ValueError
     given = Key(backup["policy"], backup["archived_keys"])
     for version in given.versions.values():
         await asyncio.sleep(0)
         if given.kind.signs:
             await asymmetric.check_private(version.private, "backup")
-        else:
-            version.cipher.encrypt(bytes(12), b"", b"")
+        elif len(base64.b64decode(version.record["key"])) * 8 != given.kind.bits:
+            raise ValueError
         version.exported("hmac-key")
         version.record["creation_time"] = int(datetime.fromisoformat(version.record["time"]).timestamp())
     key = Key.new(name or given.record["name"], given.kind, {at: one.record for at, one in given.versions.items()})
-    if not re.fullmatch(NAME, key.record["name"], re.ASCII):
+    chosen = key.record["name"]
+    if (
+        key.latest != given.latest
+        or len(ARCHIVE_PREFIX + chosen) > MAX_STRING_CHARS
+        or not re.fullmatch(NAME, chosen, re.ASCII)
+    ):
         raise ValueError
     key.configure(SETTINGS.shown(given.record))
     return key
