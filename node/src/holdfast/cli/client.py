@@ -218,13 +218,20 @@ class Client:
         except ValueError:  # A 204 has its warnings in headers.
             return {"warnings": re.findall(r'299 - "([^"]*)"', response.headers.get("warning", ""))}
 
-    def _call(
+    def raw(
         self, method: str, path: str, body: bytes | None = None, parameters: Mapping[str, Any] | None = None
-    ) -> Any:
+    ) -> bytes:
+        """Send a request, and return the body of its response. Raise ClientError on failure."""
         response = self._request(method, path, body, parameters=parameters)
         data = response.data
         if not 200 <= response.status < 300 and not (path == "sys/health" and response.status in (429, 472, 473)):
             raise self._failure(method, path, response.status, data)
+        return data
+
+    def _call(
+        self, method: str, path: str, body: bytes | None = None, parameters: Mapping[str, Any] | None = None
+    ) -> Any:
+        data = self.raw(method, path, body, parameters)
         if not data.strip():
             return None
         try:
@@ -232,6 +239,7 @@ class Client:
         except ValueError:
             raise ClientError(
                 f"the response of {_origin(self.settings.address)} to {method} {path} is not JSON"
+                + ("; holdfast read -format=raw prints it" if method == "GET" else "")
             ) from None
 
     def _request(

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 import click
@@ -31,9 +32,18 @@ def _wrapping_client(client: Client, path: str) -> Client:
 @click.argument("path")
 @_PAIRS
 @client_command
-@response_options
+@partial(response_options, raw=True)
 def read(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
-    """Read the data at PATH. KEY=VALUE pairs are sent as request parameters."""
+    """Read the data at PATH. KEY=VALUE pairs are sent as request parameters.
+
+    `-format=raw` prints the response as it is, such as a certificate or a CRL.
+    """
+    if printer.form == "raw":
+        if printer.field:
+            raise click.UsageError("-field cannot be used with -format=raw")
+        body = _wrapping_client(client, path).raw("GET", path.strip("/"), parameters=pairs.parse(data))
+        click.echo(body, nl=body.isascii())  # A line break would damage DER.
+        return
     answer = _wrapping_client(client, path).read(path, pairs.parse(data))
     if answer is None:
         raise NotFound(f"No value found at {path.strip('/')}")
@@ -91,12 +101,13 @@ def path_help(client: Client, path: str) -> None:
 @click.argument("path")
 @click.option("--after", default="", metavar="KEY", help="List only the keys after this one.")
 @click.option("--limit", type=click.IntRange(min=1), help="The maximum number of keys.")
+@click.option("--detailed", is_flag=True, help="Also show their details, if the path has any.")
 @client_command
 @format_option
-def list_keys(client: Client, path: str, after: str, limit: int | None, form: str) -> None:
+def list_keys(client: Client, path: str, after: str, limit: int | None, detailed: bool, form: str) -> None:
     """List the keys below PATH."""
     answer = _wrapping_client(client, path).read(path, {"list": "true", "after": after, "limit": limit})
-    Printer(form).keys(answer, path.strip("/"))
+    Printer(form).keys(answer, path.strip("/"), detailed=detailed)
 
 
 @click.command(cls=Command, short_help="Unwrap a wrapped response.")

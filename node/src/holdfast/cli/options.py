@@ -61,16 +61,17 @@ def client_command(command: Callable[..., Any]) -> Callable[..., Any]:
     return wrapped
 
 
-def format_option(command: Callable[..., Any]) -> Callable[..., Any]:
+def format_option(command: Callable[..., Any], *, raw: bool = False) -> Callable[..., Any]:
     """Add `-format=table|json|yaml` (BAO_FORMAT) to a command. It receives `form`, which is "" for a table."""
+    formats = _FORMATS | ({"raw": "raw"} if raw else {})
 
     @functools.wraps(command)
     def run(output_format: str | None, **arguments: Any) -> Any:
         chosen = (output_format or variable("FORMAT") or "table").lower()
-        if chosen not in _FORMATS:
+        if chosen not in formats:
             raise click.UsageError(f"BAO_FORMAT={chosen} is not known here: use table, json or yaml")
-        return command(form=_FORMATS[chosen], **arguments)
+        return command(form=formats[chosen], **arguments)
 
     return click.option(
-        "--format", "output_format", type=click.Choice(tuple(_FORMATS), case_sensitive=False), help="Output format."
+        "--format", "output_format", type=click.Choice(tuple(formats), case_sensitive=False), help="Output format."
     )(run)

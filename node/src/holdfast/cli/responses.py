@@ -69,21 +69,27 @@ class Printer:
         """Print a table of names and values, sorted by name."""
         click.echo(key_value(_data_rows(values)))
 
-    def keys(self, answer: Mapping[str, Any] | None, path: str) -> None:
-        """Print the keys of a list response. Raise NotFound if there are none."""
+    def keys(self, answer: Mapping[str, Any] | None, path: str, *, detailed: bool = False) -> None:
+        """Print the keys of a list response, with their details if asked. Raise NotFound if there are none."""
         if answer and wrapped(answer):
             self.answer(answer)
             return
-        found = ((answer or {}).get("data") or {}).get("keys")
+        data = (answer or {}).get("data") or {}
+        found = data.get("keys")
         if not found:
             if self.form:
                 click.echo("{}")
             raise NotFound(f"No value found at {path}")
-        if self.form:
+        if self.form and detailed:
+            self.answer(answer or {})
+        elif self.form:
             show(found, self.form)
         else:
             warn(answer or {})
-            click.echo(table(("Keys",), [(key,) for key in sorted(found)]))
+            info = (data.get("key_info") or {}) if detailed else {}
+            rows = [(key, dict(_data_rows(info.get(key) or {}))) for key in sorted(found)]
+            names = sorted({name for _, cells in rows for name in cells})
+            click.echo(table(("Keys", *names), [(key, *map(cells.get, names)) for key, cells in rows]))
 
 
 class NotFound(click.ClickException):
@@ -92,7 +98,7 @@ class NotFound(click.ClickException):
     exit_code = 2
 
 
-def response_options(command: Callable[..., Any]) -> Callable[..., Any]:
+def response_options(command: Callable[..., Any], *, raw: bool = False) -> Callable[..., Any]:
     """Add `-format` and `-field` to a command, and pass it a `printer`."""
 
     @functools.wraps(command)
@@ -100,7 +106,7 @@ def response_options(command: Callable[..., Any]) -> Callable[..., Any]:
         return command(printer=Printer(form, field), **arguments)
 
     return click.option("--field", default="", metavar="NAME", help="Print only this field, and no newline.")(
-        format_option(run)
+        format_option(run, raw=raw)
     )
 
 
