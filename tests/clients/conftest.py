@@ -12,7 +12,7 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "node"))
 
-from tests.client.ways import WAYS, Cluster, Way, filled
+from tests.client.ways import WAYS, Cluster, Way, filled, fresh
 
 
 @pytest.fixture(scope="module")
@@ -34,3 +34,14 @@ def environment(tmp_path: pathlib.Path) -> dict[str, str]:
     """Return a client's whole environment, with its own home directory and no inherited token, address or proxy."""
     (tmp_path / "home").mkdir()
     return {"PATH": os.environ["PATH"], "HOME": str(tmp_path / "home"), "LC_ALL": "C.UTF-8"}
+
+
+@pytest.fixture
+def pki(three: Cluster) -> str:
+    """Return the path of a new PKI mount with a root CA and the role `web`."""
+    three.mend()
+    path, root = fresh(), three.root()
+    root.sys.enable_secrets_engine("pki", path)
+    root.write_data(f"{path}/root/generate/internal", data={"common_name": "Root", "key_type": "ec"})
+    root.write_data(f"{path}/roles/web", data={"allowed_domains": "example.com", "allow_subdomains": True, "key_type": "ec"})
+    return path

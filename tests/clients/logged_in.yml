@@ -15,6 +15,23 @@
       community.hashi_vault.vault_login:
       register: login
 
+    - name: Get a certificate
+      community.hashi_vault.vault_pki_generate_certificate:
+        engine_mount_point: "{{ team }}"
+        role_name: web
+        common_name: www.example.com
+        alt_names: [a.example.com, b.example.com]
+        ip_sans: [192.0.2.1]
+        ttl: 1h
+      register: issued
+
+    - name: It comes with its key
+      ansible.builtin.assert:
+        that:
+          - "'BEGIN CERTIFICATE' in issued.data.data.certificate"
+          - "'PRIVATE KEY' in issued.data.data.private_key"
+          - issued.data.warnings is none
+
     - name: Write a secret
       community.hashi_vault.vault_kv2_write:
         path: "{{ key }}"

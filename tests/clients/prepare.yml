@@ -14,6 +14,7 @@
           data:
             policy: |
               path "secret/+/{{ team }}/*" { capabilities = ["create", "read", "update", "delete", "list"] }
+              path "{{ team }}/issue/web" { capabilities = ["update"] }
               path "auth/token/create" { capabilities = ["update"] }
         - path: auth/approle/role/{{ team }}
           data: {token_policies: ["{{ team }}"], token_ttl: 20m}

@@ -11,6 +11,7 @@ import subprocess
 import typing as t
 
 import pytest
+from cryptography import x509
 from tests.client.ways import SECRET, Way, client, fresh, role, secret_of
 from tests.integration.harness import wait_for
 
@@ -43,6 +44,12 @@ template_config { static_secret_render_interval = "1s" }
 template {
   destination = "out"
   contents    = "{{ with secret `secret/%s` }}{{ .Data.data.password }}{{ end }}"
+}
+"""
+CERTIFICATE = """
+template {
+  destination = "%s"
+  contents    = "{{ with %s `%s/issue/web` `common_name=www.example.com` `ttl=8s` }}{{ %s }}{{ end }}"
 }
 """
 
@@ -119,3 +126,18 @@ def test_the_agent_logs_in_again_when_its_token_expires(way: Way, environment: d
 
         wait_for(another, "the agent has a new token that reads", PATIENCE)
         wait_for(lambda: server.get("secret/data/app", token=before).status == 403, "the earlier token has ended")
+
+
+def test_the_agent_renews_certificates(way: Way, environment: dict[str, str], pki: str) -> None:
+    home, root = pathlib.Path(environment["HOME"]), way.cluster.root()
+    root.sys.create_or_update_acl_policy(pki, f'path "{pki}/issue/web" {{ capabilities = ["update"] }}')
+    functions = {"secret": ".Data.certificate", "pkiCert": ".Cert"}
+    templates = "".join(CERTIFICATE % (name, name, pki, field) for name, field in functions.items())
+    with agent(way, environment, role(root, token_policies=[pki])[1], template=templates):
+        text(home / "secret")
+        server = way.then()
+        before = {name: text(home / name) for name in functions}
+        wait_for(lambda: all(text(home / name) != before[name] for name in functions), "both certificates are renewed", PATIENCE)
+        ca = x509.load_pem_x509_certificate(server.get(f"{pki}/cert/ca").data["certificate"].encode())
+        for name in functions:
+            x509.load_pem_x509_certificate(text(home / name).encode()).verify_directly_issued_by(ca)

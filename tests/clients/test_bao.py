@@ -149,3 +149,31 @@ def test_holdfast_prints_what_bao_prints(three: Cluster, environment: dict[str, 
     for path in ("secret/data/app", "sys/policies/acl?list=true"):
         tokens = [three.leader().get(path, headers={"X-Vault-Wrap-TTL": "1m"}).json["wrap_info"]["token"] for _turn in range(2)]
         assert ours(f"unwrap {tokens[0]}") == theirs(f"unwrap {tokens[1]}")
+
+
+def test_holdfast_handles_the_engines_as_bao_does(three: Cluster, environment: dict[str, str], pki: str) -> None:
+    theirs = Shell(environment, three.standbys()[0], three.token)
+    ours = dataclasses.replace(theirs, program=(sys.executable, "-m", "holdfast"))
+    for line in ("secrets enable ssh", "write ssh/config/ca key_type=ed25519", "secrets enable transit", "write -f transit/keys/a"):
+        ours(line)
+    serial = ours(f"write -field=serial_number {pki}/issue/web common_name=a.example.com ttl=1h")
+    for line in (
+        f"patch {pki}/roles/web ttl=2h ou=a ou=b",
+        f"write {pki}/revoke serial_number={serial}",
+        f"read {pki}/issuer/default",
+        f"read {pki}/cert/{serial}",
+        f"read -field=ca_chain {pki}/issuer/default",
+        f"read -format=raw {pki}/crl/pem",
+        f"list {pki}/certs",
+        f"list -detailed {pki}/certs",
+        f"list -detailed {pki}/issuers",
+        "write ssh/roles/a key_type=ca allow_user_certificates=true default_extensions=permit-pty=",
+        "read ssh/roles/a",
+        "read ssh/config/ca",
+        "read -format=raw ssh/public_key",
+        "list -detailed ssh/roles",
+        "read transit/keys/a",
+        "write transit/hmac/a input=YQ==",
+    ):
+        assert ours(line) == theirs(line), line
+    assert "-format=raw" in ours.refused(f"read {pki}/ca/pem")

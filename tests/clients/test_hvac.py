@@ -32,11 +32,11 @@ ANYWHERE = (
     "v1/test_integration.py",
     "v1/test_system_backend.py",
     *(f"api/auth_methods/test_{name}.py" for name in ("approle", "jwt", "kubernetes", "oidc", "token")),
-    *(f"api/secrets_engines/test_{name}.py" for name in ("identity", "kv_v1", "kv_v2")),
+    *(f"api/secrets_engines/test_{name}.py" for name in ("identity", "kv_v1", "kv_v2", "pki", "ssh", "transit")),
     *(f"api/system_backend/test_{name}.py" for name in ("audit", "auth", "mount", "policies", "policy", "wrapping")),
 )
 ALONE = tuple(f"api/system_backend/test_{name}.py" for name in ("health", "init", "key", "leader", "seal"))
-WITHOUT_SHARES = "not seal and not rekey and not generate_root"
+WITHOUT_SHARES = "not seal and not rekey and not start_generate_root"
 Run = t.Callable[..., None]
 
 
@@ -45,7 +45,8 @@ def outcomes(report: pathlib.Path) -> dict[str, str]:
     found: dict[str, str] = {}
     for case in ElementTree.parse(report).iter("testcase"):
         if case.find("skipped") is None:
-            name = f"{case.attrib['classname'].rpartition('.')[2]}.{case.attrib['name']}"
+            group = case.attrib["classname"].replace("test_ssh.TestPki", "TestSsh")  # hvac has two classes of this name.
+            name = f"{group.rpartition('.')[2]}.{case.attrib['name']}"
             found[name] = found.get(name, "") + "".join(part.text or "failed" for part in case if part.tag in ("failure", "error"))
     return found
 
@@ -98,7 +99,7 @@ def test_hvac_tests_pass_on_a_single_server(run: Run, file: str) -> None:
 
 @pytest.mark.parametrize("file", ANYWHERE)
 def test_hvac_tests_pass_through_a_standby(run: Run, file: str, tmp_path: pathlib.Path) -> None:
-    cluster = Cluster(tmp_path / "cluster", {"unsafe_allow_api_audit_creation": True})
+    cluster = Cluster(tmp_path / "cluster", settings={"unsafe_allow_api_audit_creation": True})
     try:
         cluster.build()
         cluster.serving()

@@ -45,10 +45,11 @@ def provider() -> t.Iterator[FakeProvider]:
 
 @pytest.fixture
 def tofu(three: Cluster, provider: FakeProvider, environment: dict[str, str], tmp_path: pathlib.Path) -> Tofu:
-    """Provide a function that runs OpenTofu on the page's example and resources.tf, without the network, and returns its output."""
+    """Provide a function that runs OpenTofu on the page's example and the .tf files, without the network, and returns its output."""
     (example,) = re.findall(r"```hcl\n(.*?)```", PAGE.read_text(), re.DOTALL)
     (tmp_path / "example.tf").write_text(example)
-    shutil.copy(HERE / "resources.tf", tmp_path)
+    for file in HERE.glob("*.tf"):
+        shutil.copy(file, tmp_path)
     mirror = pathlib.Path(TOFU).parents[1] / "plugins"
     (tmp_path / "tofurc").write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{mirror}" }}\n}}\n')
     settings = {

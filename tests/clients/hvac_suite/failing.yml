@@ -16,9 +16,22 @@ the one-time password has the length of Vault's tokens, which OpenBao refuses to
   - TestSystemBackend.test_start_generate_root_with_completion
 it expects a text of an earlier version of requests, and asks no server:
   - IntegrationTest.test_illegal_token
-there is no transit engine:
-  - IntegrationTest.test_write_with_response
-there are no leases, and no pki engine:
+SSH has no one-time passwords:
+  - TestSsh.test_configure_zeroaddress_roles_0_success
+  - TestSsh.test_create_role_0_success
+  - TestSsh.test_delete_role_0_success
+  - TestSsh.test_delete_zeroaddress_roles_0_success
+  - TestSsh.test_generate_ssh_credentials_0_success
+  - TestSsh.test_list_roles_0_success
+  - TestSsh.test_list_roles_by_ip_0_success
+  - TestSsh.test_list_zeroaddress_roles_0_success
+  - TestSsh.test_read_role_0_success
+  - TestSsh.test_verify_ssh_otp_0_success
+its SSH role allows no principal, which OpenBao refuses too:
+  - TestSsh.test_sign_ssh_key_0_success
+PKI has no sign-self-issued:
+  - TestPki.test_sign_self_issued_0_success
+certificates have no leases (generate_lease):
   - TestSystemBackend.test_read_lease
 there is no mount type generic, the former name of kv:
   - TestMount.test_secret_backend_manipulation
