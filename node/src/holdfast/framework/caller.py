@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 
-TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}", re.DOTALL)
+TEMPLATE = re.compile(r"\{\{\s*+([^{}]*[^{}\s])\s*+\}\}")  # This takes linear time for any text.
 
 
 @dataclass(frozen=True, slots=True)

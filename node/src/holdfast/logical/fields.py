@@ -119,7 +119,7 @@ def integer(data: Mapping[str, Any], name: str, default: int = 0) -> int:
     if isinstance(value, int) or (isinstance(value, float | Number) and float(value).is_integer()):
         number = int(value if isinstance(value, int) else float(value))
     elif isinstance(value, str) and re.fullmatch(r"[+-]?\d{1,19}", value.strip(), re.ASCII):
-        number = int(value)
+        number = int(value.strip())
     if number is None or not -(2**63) <= number < 2**63:
         raise invalid(name, f"'{name}' cannot be read as a whole number")
     return number

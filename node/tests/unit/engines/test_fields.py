@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from holdfast.framework.caller import Caller
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
@@ -100,3 +101,12 @@ def test_negative_durations_are_accepted_only_for_signed_fields() -> None:
 
 def test_a_null_cas_means_version_zero() -> None:
     assert [fields.check_and_set(data, "cas") for data in ({}, {"cas": None}, {"cas": "3"})] == [None, 0, 3]
+
+
+def test_an_integer_may_end_in_any_white_space() -> None:
+    assert fields.integer({"a": "1\x1f"}, "a") == 1
+
+
+def test_an_unclosed_template_of_any_length_stays_as_it_is() -> None:
+    text = "{{" + " " * 30_000
+    assert Caller().expanded(text) == text

@@ -9,8 +9,8 @@ from dataclasses import replace
 
 from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Rule
-from holdfast.framework.caller import TEMPLATE
 
+_TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}", re.DOTALL)
 _KNOWN = re.compile(
     r"identity\.(entity|groups\.(ids|names)\..+)\.(id|name|metadata\..+)"
     r"|identity\.entity\.aliases\.auth_[^.]+\.(id|name|(custom_)?metadata\..+)"
@@ -20,7 +20,7 @@ _WILDCARD = re.compile(r"[*+]")
 
 def names(path: str) -> list[str]:
     """Return the templates in a rule's path."""
-    return TEMPLATE.findall(path)
+    return _TEMPLATE.findall(path)
 
 
 def unknown(path: str) -> list[str]:
@@ -40,13 +40,13 @@ def expanded(rule: Rule, values: Mapping[str, str], paths: Paths) -> Rule | None
     slashes = rule.slashes and all("" not in values[name].split("/") for name in names(rule.path))
     if (_WILDCARD.search(text) or ("/" in text and not slashes)) and rule.permission.capabilities - {"deny"}:
         return None
-    path = TEMPLATE.sub(lambda found: values[found[1]], rule.path)
+    path = _TEMPLATE.sub(lambda found: values[found[1]], rule.path)
     return replace(rule, path=paths.canonical(path, final_slash=rule.prefix), templated=False)
 
 
 def generalized(rule: Rule) -> Rule:
     """Return a rule that matches the paths of a templated rule for all entities, and possibly more."""
-    parts = ["+" if "\0" in part else part for part in TEMPLATE.sub("\0", rule.path).split("/")]
+    parts = ["+" if "\0" in part else part for part in _TEMPLATE.sub("\0", rule.path).split("/")]
     if rule.prefix and parts[-1] == "+":
         parts[-1] = ""
     return replace(rule, path="/".join(parts), segments="+" in parts, templated=False)

@@ -21,7 +21,7 @@ from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
 LABEL = r"(?!-)[A-Za-z0-9-]++(?<!-)"
-HOSTNAME = re.compile(rf"(?:\*\.)?{LABEL}(?:\.{LABEL})*+\.?")
+HOSTNAME = re.compile(rf"(?:\*\.)?{LABEL}(?:\.{LABEL})*\.?")
 SUBJECT = {
     "country": NameOID.COUNTRY_NAME,
     "province": NameOID.STATE_OR_PROVINCE_NAME,
@@ -49,6 +49,7 @@ class Csr:
     key: PublicKey
     subject: x509.Name
     extensions: x509.Extensions
+    alternatives: list[x509.GeneralName]
 
     @classmethod
     def parse(cls, text: str) -> Csr:
@@ -58,16 +59,13 @@ class Csr:
             key = checked_public(request.public_key(), "csr")
             if not request.is_signature_valid:
                 raise ApiError(400, "invalid csr: its signature is wrong, or uses a weaker hash than SHA-256")
-            return cls(key, checked_name(request.subject, "csr"), request.extensions)
-
-    def attribute(self, oid: x509.ObjectIdentifier) -> list[str]:
-        """Return the subject's values of one type."""
-        return [str(one.value) for one in self.subject.get_attributes_for_oid(oid)]
+            extensions = request.extensions
+            names = [name for one in extensions if one.oid == x509.SubjectAlternativeName.oid for name in one.value]
+            return cls(key, checked_name(request.subject, "csr"), extensions, names)
 
     def alternative(self, kind: type[x509.GeneralName]) -> list[Any]:
         """Return the subject alternative names of one type."""
-        lists = (one.value for one in self.extensions if isinstance(one.value, x509.SubjectAlternativeName))
-        return [name for names in lists for name in names if isinstance(name, kind)]
+        return [name for name in self.alternatives if type(name) is kind]
 
 
 @dataclass(slots=True)
@@ -90,11 +88,11 @@ class Names:
         names = cls(fields.string(data, "common_name"), fields.string(data, "serial_number"), _listed(data, "user_ids"))
         names.others = [other_name(text, "other_sans") for text in _listed(data, "other_sans")]
         if csr is not None:
-            names._take_subject(role, csr)
+            names._take_subject(role, csr.subject)
         _bounded([names.common], "common_name")
         _bounded([names.serial], "serial_number")
         from_csr = csr if role["use_csr_sans"] else None
-        if from_csr is not None:
+        if from_csr is not None and from_csr.alternatives:
             names._take_alternatives(from_csr)
         if names.common and not fields.boolean(data, "exclude_cn_from_sans"):
             names._add(names.common, "common_name")
@@ -108,12 +106,14 @@ class Names:
                 names.addresses = [_address(text) for text in _listed(data, "ip_sans")]
         return names
 
-    def _take_subject(self, role: Record, csr: Csr) -> None:
+    def _take_subject(self, role: Record, subject: x509.Name) -> None:
+        values = [(one.oid, str(one.value)) for one in subject]
+        last = dict(values)
         if role["use_csr_common_name"]:
-            self.common = "".join(csr.attribute(NameOID.COMMON_NAME)[-1:]) or self.common
+            self.common = last.get(NameOID.COMMON_NAME) or self.common
         if not self.serial and role.get("serial_number_source") != "json":
-            self.serial = "".join(csr.attribute(NameOID.SERIAL_NUMBER)[-1:])
-        self.user_ids = self.user_ids or _bounded(csr.attribute(NameOID.USER_ID), "csr")
+            self.serial = last.get(NameOID.SERIAL_NUMBER, "")
+        self.user_ids = self.user_ids or _bounded([value for oid, value in values if oid == NameOID.USER_ID], "csr")
 
     def _take_alternatives(self, csr: Csr) -> None:
         self.dns, self.emails, self.uris, addresses = (
@@ -141,7 +141,7 @@ class Names:
 
     def subject(self, role: Record) -> x509.Name:
         """Return the subject, with the order and the string types that OpenBao uses."""
-        parts = [(oid, role[name]) for name, oid in SUBJECT.items()]
+        parts = [(oid, role[name]) for name, oid in SUBJECT.items() if role[name]]
         parts += [(NameOID.COMMON_NAME, [self.common]), (NameOID.SERIAL_NUMBER, [self.serial])]
         parts += [(NameOID.USER_ID, [one]) for one in self.user_ids]
         return x509.Name([_attributes(oid, values) for oid, values in parts if any(values)])
@@ -164,6 +164,8 @@ class Names:
 
 def to_ascii(name: str) -> str:
     """Return a name with Punycode in place of other characters than ASCII, or "" if DNS does not allow its length."""
+    if len(name) <= _MAX_LABEL_CHARS and name.isascii():  # This is the usual case.
+        return "" if ".." in f".{name}" else name
     labels = name.removesuffix(".").split(".")
     if len(name) > _MAX_DNS_CHARS + 1 or max(map(len, labels)) > _MAX_LABEL_CHARS:
         return ""

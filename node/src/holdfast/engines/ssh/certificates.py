@@ -56,7 +56,7 @@ class SshKey:
                 raise ApiError(400, "invalid public_key: hardware keys (sk-) are not supported")
             if name not in KEY_TYPES:
                 raise ValueError
-            return cls.of(checked_public(load_ssh_public_key(f"{name} {encoded}".encode()), "public_key"))
+            return cls(checked_public(load_ssh_public_key(f"{name} {encoded}".encode()), "public_key"), name, blob)
 
     @property
     def line(self) -> str:
@@ -113,8 +113,11 @@ class Signer:
 
 
 def _strings(*values: str | bytes) -> bytes:
-    encoded = [value.encode() if isinstance(value, str) else value for value in values]
-    return b"".join([len(value).to_bytes(4) + value for value in encoded])
+    parts: list[bytes] = []
+    for value in values:
+        encoded = value.encode() if isinstance(value, str) else value
+        parts += len(encoded).to_bytes(4), encoded
+    return b"".join(parts)
 
 
 def _pairs(options: Mapping[str, str]) -> bytes:
