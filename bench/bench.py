@@ -155,5 +155,5 @@ def load(
 def accepted(server: Server, path: str, body: object = None, method: str = "POST") -> None:
     """Send a request, and raise RuntimeError unless it succeeds."""
     answer = server.request(method, path, body)
-    if answer.status not in (200, 204):
+    if answer.status not in (200, 202, 204):
         raise RuntimeError(f"{method} {path} was answered with {answer.status}: {answer.body[:200]!r}")
