@@ -146,7 +146,7 @@ def throughput(run: Run, part: Part) -> None:
 
 
 def audit(run: Run, part: Part) -> None:
-    """Measure reads with a file audit device."""
+    """Measure reads and writes with a file audit device."""
     clusters = run.clusters().values()
     for cluster in clusters:
         _fill(cluster)

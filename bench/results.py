@@ -48,7 +48,7 @@ LOAD = (
     Workload(2, write=True, standby=False, connections=1),
     Workload(2, write=True, standby=False, connections=64),
 )
-AUDITED = tuple(dataclasses.replace(work, audit=True) for work in LOAD if not work.write)
+AUDITED = tuple(dataclasses.replace(work, audit=True) for work in LOAD)
 # The measures of the part `scale`, with their titles and units. Their samples have a number of secrets as the side.
 SCALE = {
     "read": ("Processor time per read", "µs"),

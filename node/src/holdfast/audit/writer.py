@@ -15,6 +15,9 @@ from typing import Protocol
 from holdfast.audit.types import PendingWrite
 
 WRITE_TIMEOUT_S = 5.0  # Seconds that one write may take.
+# The event loop waits this long for a batch, because that costs less than being woken by the thread. After a batch that
+# took longer, it does not wait for the next ones. So a slow device holds it up only once in 100 batches.
+_BRIEF_WAIT_S, _SKIPPED_WAITS = 0.001, 100
 MAX_BACKLOG_BYTES = 67_108_864  # Maximum bytes queued behind the current write.
 # Cap on what one line adds to the backlog, so that one huge line does not make all others fail.
 _MAX_LINE_WEIGHT = MAX_BACKLOG_BYTES // 8
@@ -45,6 +48,22 @@ class _Step(Enum):
 _Job = tuple[_Step, Sequence[bytes], PendingWrite]
 
 
+class _Batch:
+    """Jobs for the writer thread.
+
+    The thread releases `finished` when it has set `failures`. If the event loop has taken `claim` by then, it has stopped
+    waiting, and the thread must wake it.
+    """
+
+    __slots__ = ("claim", "failures", "finished", "jobs")
+
+    def __init__(self, jobs: list[_Job]) -> None:
+        self.jobs = jobs
+        self.failures: list[str] = []
+        self.finished, self.claim = threading.Lock(), threading.Lock()
+        self.finished.acquire()
+
+
 class Writer:
     """An audit device's output (`Sink`) that queues lines and writes them in a daemon thread.
 
@@ -56,10 +75,11 @@ class Writer:
         self._waiting: list[_Job] = []
         self._bytes = 0  # The size of the lines in `_waiting`.
         # The queue to the thread, or None if no thread is running.
-        self._batches: SimpleQueue[list[_Job]] | None = None
+        self._batches: SimpleQueue[_Batch] | None = None
         self._busy = False  # Whether a batch is scheduled or being written.
         self._timer: asyncio.TimerHandle | None = None
         self._stuck = ""  # The error message while a batch is overdue.
+        self._skipped = 1  # Batches until the event loop waits again. The first must open the output.
 
     def open(self) -> PendingWrite:
         """Ask the writer thread to open the audit output, and return a future for the result. See `Sink`."""
@@ -98,8 +118,15 @@ class Writer:
                 self._done(loop, batch, ["the audit device's writer thread could not be started"] * len(batch))
                 return
         self._batches = None if batch[-1][0] is _Step.CLOSE else batches
-        self._timer = loop.call_later(WRITE_TIMEOUT_S, self._overdue, batch)
-        batches.put(batch)
+        batches.put(sent := _Batch(batch))
+        if self._skipped:
+            self._skipped -= 1
+        elif not sent.finished.acquire(timeout=_BRIEF_WAIT_S):
+            self._skipped = _SKIPPED_WAITS
+        if sent.claim.acquire(blocking=False):
+            self._timer = loop.call_later(WRITE_TIMEOUT_S, self._overdue, batch)
+        else:
+            self._done(loop, batch, sent.failures)
 
     def _overdue(self, batch: list[_Job]) -> None:
         """Fail all pending audit log writes after a timeout, and reject new ones until the writer thread finishes its
@@ -122,21 +149,24 @@ class Writer:
         if self._busy:
             self._send(loop)
 
-    def _work(self, loop: asyncio.AbstractEventLoop, batches: SimpleQueue[list[_Job]]) -> None:
+    def _work(self, loop: asyncio.AbstractEventLoop, batches: SimpleQueue[_Batch]) -> None:
         while self._process_batch(loop, batches.get()):
             pass
 
-    def _process_batch(self, loop: asyncio.AbstractEventLoop, batch: list[_Job]) -> bool:
+    def _process_batch(self, loop: asyncio.AbstractEventLoop, sent: _Batch) -> bool:
         """Carry out a batch of open, write and close operations on the audit output, in the writer thread.
 
         Return False if the batch ends with a close, so that the thread should exit.
         """
-        failures: list[str] = []
+        batch, failures = sent.jobs, sent.failures
         for step, group in groupby(batch, key=lambda job: job[0]):
             lines = [line for _, line, _ in group]
             failures += [self._step(step, lines)] * len(lines)
-        with contextlib.suppress(RuntimeError):  # The event loop may already be closed.
-            loop.call_soon_threadsafe(self._done, loop, batch, failures)
+        if sent.claim.acquire(blocking=False):
+            sent.finished.release()
+        else:
+            with contextlib.suppress(RuntimeError):  # The event loop may already be closed.
+                loop.call_soon_threadsafe(self._done, loop, batch, failures)
         return batch[-1][0] is not _Step.CLOSE
 
     def _step(self, step: _Step, lines: list[Sequence[bytes]]) -> str:

@@ -97,6 +97,9 @@ class Request:
     client: Client | None = None
     acl: Acl | None = None
     audited: Sequence[AuditDevice] = ()  # The audit devices that got the request before its handler ran.
+    audit_parts: tuple[object, Any] = field(default=(None, None), repr=False)  # A formatter, and what it can use again.
+    # The writes of a request entry that nobody has waited for yet, and whether their failure forwards the request.
+    unconfirmed: tuple[list[PendingWrite], bool] | None = None
     creates: bool = False  # Whether the target of an update does not exist yet. Set only for audited requests.
     exists: bool | None = None  # Whether the target existed, if the policy check depended on that.
     login: Response | None = None  # The response to a successful login, before it is wrapped.

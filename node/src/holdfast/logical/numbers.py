@@ -64,6 +64,8 @@ def whole(value: Any) -> Any:
     """
     if isinstance(value, str):
         return value.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+    if isinstance(value, msgspec.Struct):
+        return type(value)(*map(whole, msgspec.structs.astuple(value)))
     if isinstance(value, dict):
         return {whole(key): whole(item) for key, item in value.items()}
     return [whole(item) for item in value] if isinstance(value, list | tuple) else value

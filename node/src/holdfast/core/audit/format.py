@@ -12,18 +12,24 @@ from functools import lru_cache
 from itertools import compress
 from typing import Any, NamedTuple
 
+from msgspec import Struct
+
 from holdfast.audit.types import EntryFormat
 from holdfast.core.audit.broker import AuditBroker
 from holdfast.core.audit.hashing import Salt, hashed
 from holdfast.core.mounts.entry import AUTH_PATH, PLUGIN_VERSION, MountEntry
 from holdfast.core.request import MAX_FIELDS, AuthRequirement, Outcome, Request
-from holdfast.logical.numbers import Encoded, encode, encode_line
+from holdfast.logical.numbers import Encoded, encode
 from holdfast.logical.response import Operation, Response, wrapped
 
 MountOf = Callable[[str], MountEntry | None]
+_Place = tuple[str, str, str, str, str]  # The fields of an entry that begin with mount_.
 
 _PLACEHOLDER = b"\0"  # A placeholder for the data. This byte cannot occur in JSON.
-_REMEMBERED = 256  # Number of client IDs that are kept for reuse.
+_DATA = Encoded(_PLACEHOLDER)
+_START = b'%b{"time":%b,"type":"%b","auth":%b,"request":'
+_END, _ERROR_END = b"}\n", b',"error":%b}\n'
+_REMEMBERED, _MAX_REMEMBERED_BYTES = 1024, 4096  # The number of callers that are kept for reuse, and the size of each.
 _ISSUED_FIELDS = ("policies", "token_policies", "identity_policies", "metadata", "num_uses", "entity_id", "token_type")
 _NAMESPACE = {"id": "root"}
 # The messages of these errors may echo the request. So `error` holds only the category, and the message is hashed as
@@ -47,6 +53,51 @@ class _Data(NamedTuple):
     credential: Callable[[str], bool] | None = None
 
 
+class _RequestFields(Struct, omit_defaults=True):
+    id: str = ""
+    client_id: str = ""
+    operation: Operation | str | None = None
+    mount_point: str = ""
+    mount_type: str = ""
+    mount_accessor: str = ""
+    mount_running_version: str = ""
+    mount_class: str = ""
+    client_token: str = ""
+    client_token_accessor: str = ""
+    namespace: object = None
+    path: str = ""
+    data: object = None
+    remote_address: str = ""
+    wrap_ttl: int = 0
+    headers: object = None
+
+
+class _ResponseFields(Struct, omit_defaults=True):
+    auth: object = None
+    mount_point: str = ""
+    mount_type: str = ""
+    mount_accessor: str = ""
+    mount_running_plugin_version: str = ""
+    mount_class: str = ""
+    secret: object = None
+    data: object = None
+    warnings: object = None
+    wrap_info: object = None
+
+
+class _Shared(Struct):
+    """The encoded fields `auth` and `request`, which both entries of a request have.
+
+    With `hides_names`, a field name was hashed. So are the warnings then, because they would repeat it.
+    """
+
+    auth: bytes
+    about: list[bytes]
+    mount: MountEntry | None
+    place: _Place
+    hides_names: bool
+
+
 class EntryFormatter:
     """A formatter that builds the audit entries of one device, each as a list of byte chunks."""
 
@@ -55,23 +106,28 @@ class EntryFormatter:
         self._hash_header = salt.hash  # Headers are hashed even if the device logs everything else raw.
         self._salt = None if style.raw else salt
         self._style = style
+        self._prefix = style.prefix.encode()
         self._mount_of = mount_of
+        self._callers: dict[tuple[object, ...], tuple[bytes, str, str]] = {}
 
     async def request(self, request: Request, refusal: Outcome | None = None) -> list[bytes]:
         """Return the audit log entry for a request.
 
         `refusal` is the outcome if the request was rejected before its handler ran.
         """
-        mount = self._mount_of(request.path)
-        entry = self._entry("request", request, mount, refusal)
+        shared, end = await self._shared(request, refusal), _END
         if refusal is not None:
-            entry["error"] = wrapped(_error(refusal)) if request.client else _error(refusal)
-        return await self._line(entry, self._sent(request, mount))
+            end = _ERROR_END % encode(wrapped(_error(refusal)) if request.client else _error(refusal))
+        elif request.mount is not None and request.mount.entry.table != "auth":  # Other handlers change the request.
+            request.audit_parts = (self, shared)
+        return [_START % (self._prefix, encode(datetime.now(UTC)), b"request", shared.auth), *shared.about, end]
 
     async def response(self, request: Request, outcome: Outcome) -> list[bytes]:
         """Return the audit log entry for the response to a request."""
-        mount, answer = self._mount_of(request.path), outcome.answer or Response()
-        entry = self._entry("response", request, mount, outcome)
+        owner, shared = request.audit_parts
+        if owner is not self or not request.audited:
+            shared = await self._shared(request, outcome)
+        auth, answer, end = shared.auth, outcome.answer or Response(), _END
         data = (
             {"error": "; ".join(outcome.errors)}
             if outcome.errors and outcome.status in _ERROR_CATEGORIES
@@ -80,81 +136,94 @@ class EntryFormatter:
         if data and self._style.elide_lists and request.operation is Operation.LIST:
             counted = {name: data.get(name) for name in ("keys", "key_info")}
             data = data | {name: len(value) for name, value in counted.items() if isinstance(value, list | dict)}
-        sent = self._sent(request, mount)
-        # If a field name was hashed, hash the warnings too, because they would repeat the name.
-        hidden = sent.value is not request.data and sent.value.keys() != request.data.keys()
         if request.login is not None and request.login.auth:
-            entry["auth"] = self._issued(request.login)
-            entry["auth"].pop("num_uses", None)
-        entry["response"] = _without_empty(
-            auth=answer.auth and self._issued(answer),
-            **_mount(mount, "mount_running_plugin_version"),
-            secret=_without_empty(lease_id=answer.lease_id),
-            data=_placeholder(data),
-            warnings=[self._hash(text) for text in answer.warnings or ()] if hidden else answer.warnings,
-            wrap_info=answer.wrap_info and self._wrapping(answer.wrap_info),
-        )
+            auth = encode({name: value for name, value in self._issued(request.login).items() if name != "num_uses"})
+        fields: list[Any] = [
+            (answer.auth and self._issued(answer)) or None,
+            *shared.place,
+            {"lease_id": answer.lease_id} if answer.lease_id else None,
+            _DATA if data else None,
+            ([self._hash(text) for text in answer.warnings or ()] if shared.hides_names else answer.warnings) or None,
+            (answer.wrap_info and self._wrapping(answer.wrap_info)) or None,
+        ]
         if outcome.errors or outcome.status >= 500:
             login = request.mount_route is not None and request.mount_route.login
-            entry["error"] = _error(outcome) if login else wrapped(_error(outcome))
+            end = _ERROR_END % encode(_error(outcome) if login else wrapped(_error(outcome)))
         credential = _CREDENTIAL_FIELDS.__contains__ if request.path.startswith(AUTH_PATH) else None
-        return await self._line(entry, sent, _Data(data, _non_hmac_keys(mount, "response"), credential))
-
-    async def _line(self, entry: dict[str, Any], *data: _Data) -> list[bytes]:
-        """Encode an audit entry as one line of JSON, replacing its placeholders with the hashed, non-empty `data`
-        items.
-        """
-        first, *others = encode_line(entry).split(_PLACEHOLDER)
-        line = [self._style.prefix.encode(), first]
-        for item in data:
-            if item.value:
-                line += [*await hashed(item.value, self._salt, item.clear, item.credential), others.pop(0)]
-        return line
-
-    def _entry(self, kind: str, request: Request, mount: MountEntry | None, outcome: Outcome | None) -> dict[str, Any]:
-        token = self._hash(request.token)
-        caller = request.client.entry if request.client is not None else None
-        accessor = self._accessor(caller.accessor) if caller is not None else ""
-        inherited = request.client.identity_policies if request.client is not None else ()
-        auth: dict[str, Any] = {"token_type": "default"}
-        if caller is not None:
-            counted = (
-                bool(caller.num_uses)
-                and request.acl is not None
-                and request.auth_requirement is AuthRequirement.REQUIRED
-            )
-            allowed = outcome is None or bool(request.audited)
-            judged = allowed or (outcome is not None and outcome.status == 403)
-            auth = _without_empty(
-                client_token=token,
-                accessor=accessor,
-                display_name=caller.display_name,
-                policies=sorted({*caller.policies, *inherited}) if inherited else caller.policies,
-                token_policies=caller.policies,
-                identity_policies=inherited,
-                entity_id=caller.entity_id,
-                policy_results=judged and {"allowed": allowed or request.acl is not None},
-                metadata=caller.meta,
-                remaining_uses=max(caller.num_uses, 0) + counted,  # Includes the current use.
-                token_type="service",  # noqa: S106
-                token_ttl=int(caller.ttl),
-                token_issue_time=datetime.fromtimestamp(int(caller.creation_time), UTC),
-            )
-        about = _without_empty(
-            id=request.request_id,
-            client_id=caller and (caller.entity_id or _client_id(*caller.policies)),
-            operation="create" if request.creates else request.operation and request.operation.value,
-            **_mount(mount, "mount_running_version"),
-            client_token=token,
-            client_token_accessor=accessor,
-            namespace=_NAMESPACE,
-            path=request.path,
-            data=_placeholder(request.data),
-            remote_address=request.remote_addr,
-            wrap_ttl=int(request.wrap_ttl),
-            headers=self._broker.headers and self._headers(request),
+        start = _START % (self._prefix, encode(datetime.now(UTC)), b"response", auth)
+        rest = await self._with_data(
+            _ResponseFields(*fields), data, _non_hmac_keys(shared.mount, "response"), credential
         )
-        return {"time": datetime.now(UTC), "type": kind, "auth": auth, "request": about}
+        return [start, *shared.about, b',"response":', *rest, end]
+
+    async def _with_data(
+        self, part: Struct, data: Any, clear: Container[str], credential: Callable[[str], bool] | None
+    ) -> list[bytes]:
+        """Encode a part of an entry, with the hashed `data` instead of its placeholder."""
+        if not data:
+            return [encode(part)]
+        before, after = encode(part).split(_PLACEHOLDER)
+        return [before, *await hashed(data, self._salt, clear, credential), after]
+
+    async def _shared(self, request: Request, outcome: Outcome | None) -> _Shared:
+        mount = self._mount_of(request.path) if outcome or request.mount is None else request.mount.entry
+        place, token = _place(mount), self._hash(request.token) or ""
+        auth, client_id, accessor = self._caller(request, token, outcome)
+        about = _RequestFields(
+            request.request_id,
+            client_id,
+            "create" if request.creates else request.operation,
+            *place,
+            token,
+            accessor,
+            _NAMESPACE,
+            request.path,
+            _DATA if request.data else None,
+            request.remote_addr,
+            int(request.wrap_ttl),
+            (self._broker.headers and self._headers(request)) or None,
+        )
+        if not request.data:
+            return _Shared(auth, [encode(about)], mount, place, False)
+        sent = self._sent(request, mount)
+        hides_names = sent.value is not request.data and sent.value.keys() != request.data.keys()
+        return _Shared(auth, await self._with_data(about, *sent), mount, place, hides_names)
+
+    def _caller(self, request: Request, token: str, outcome: Outcome | None) -> tuple[bytes, str, str]:
+        """Return the encoded field `auth`, the client ID and the accessor. `token` is as the entry shows it."""
+        if request.client is None:
+            return b'{"token_type":"default"}', "", ""
+        caller, inherited = request.client.entry, request.client.identity_policies
+        allowed = outcome is None or bool(request.audited)
+        # Nothing else that the entry shows of a token can change. A raw device must not keep the token.
+        key = (token, caller.accessor, caller.ttl, *inherited) if allowed and self._salt and not caller.num_uses else ()
+        if key in self._callers:
+            return self._callers[key]
+        counted = (
+            bool(caller.num_uses) and request.acl is not None and request.auth_requirement is AuthRequirement.REQUIRED
+        )
+        judged, accessor = allowed or (outcome is not None and outcome.status == 403), self._accessor(caller.accessor)
+        auth = _without_empty(
+            client_token=token,
+            accessor=accessor,
+            display_name=caller.display_name,
+            policies=sorted({*caller.policies, *inherited}) if inherited else caller.policies,
+            token_policies=caller.policies,
+            identity_policies=inherited,
+            entity_id=caller.entity_id,
+            policy_results=judged and {"allowed": allowed or request.acl is not None},
+            metadata=caller.meta,
+            remaining_uses=max(caller.num_uses, 0) + counted,  # Includes the current use.
+            token_type="service",  # noqa: S106
+            token_ttl=int(caller.ttl),
+            token_issue_time=datetime.fromtimestamp(int(caller.creation_time), UTC),
+        )
+        found = encode(auth), caller.entity_id or _client_id(*caller.policies), accessor or ""
+        if key and len(found[0]) <= _MAX_REMEMBERED_BYTES:
+            if len(self._callers) >= _REMEMBERED:
+                self._callers.clear()
+            self._callers[key] = found
+        return found
 
     def _sent(self, request: Request, mount: MountEntry | None) -> _Data:
         """Return a request's data for its audit log entry, with the rules for which of its fields are hashed.
@@ -163,8 +232,6 @@ class EntryFormatter:
         turns into such a name, and may contain secrets.
         """
         row, data = request.mount_route or request.route, request.data
-        if not data:
-            return _Data(data, ())
         kinds = {item.name: item.kind for item in row.parameters} if row is not None else {}
         if self._salt is not None and row is not None and not row.any_fields and len(data) <= MAX_FIELDS:
             data = {
@@ -232,20 +299,10 @@ def _without_empty(**fields: Any) -> dict[str, Any]:
     return dict(compress(fields.items(), fields.values()))
 
 
-def _placeholder(data: Any) -> Encoded | None:
-    return Encoded(_PLACEHOLDER) if data else None
-
-
-def _mount(mount: MountEntry | None, version: str) -> dict[str, str]:
+def _place(mount: MountEntry | None) -> _Place:
     if mount is None:
-        return {}
-    return {
-        "mount_point": mount.prefix,
-        "mount_type": mount.type,
-        "mount_accessor": mount.accessor,
-        version: PLUGIN_VERSION,
-        "mount_class": "auth" if mount.table == "auth" else "secret",
-    }
+        return "", "", "", "", ""
+    return mount.prefix, mount.type, mount.accessor, PLUGIN_VERSION, "auth" if mount.table == "auth" else "secret"
 
 
 def _non_hmac_keys(mount: MountEntry | None, side: str) -> Container[str]:

@@ -23,6 +23,7 @@ _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\
 _PLAIN = frozenset((type(None), bool, int, float, Number))
 _CHUNK_CHARS = 65_536  # Characters of a string that are hashed or copied in one step.
 _SHORT_CHARS = 4096  # Strings up to this length are hashed or copied without a pause.
+_SMALL_FIELDS = 64  # Fields that are hashed without a pause.
 _CHUNK_ITEMS = 256  # List items that are processed in one step.
 _BYTES_PER_STEP = 1024  # Bytes of JSON produced between two checks of the time slice.
 
@@ -65,6 +66,10 @@ async def hashed(
     - `clear`: names of the fields whose strings are not hashed. The innermost field name counts.
     - `credential`: selects the top-level fields in which all values are hashed, regardless of type.
     """
+    if salt is not None and credential is None and type(data) is dict:
+        copy: dict[str, Any] = {}
+        if _copy_small(data, copy, salt, clear, _SMALL_FIELDS) >= 0:
+            return [encode(copy)]
     pieces, piece = [], bytearray()
     with TimeSlicer() as rest:
         for part in _value(data, "", salt, clear, False, credential):
@@ -74,6 +79,28 @@ async def hashed(
                 piece.clear()
                 await rest()
     return [*pieces, bytes(piece)]
+
+
+def _copy_small(data: dict[Any, Any], copy: dict[str, Any], salt: Salt, clear: Container[str], room: int) -> int:
+    """Fill `copy` with the hashed fields of a typical secret in one step, and return how many more there is room for.
+
+    The result is negative for anything that is large or has a list, which `_value` must encode instead.
+    """
+    room -= len(data)
+    for name, value in data.items():
+        kind = type(value)
+        if room < 0 or type(name) is not str or len(name) > _SHORT_CHARS:
+            return -1
+        if kind is str and len(value) <= _SHORT_CHARS:
+            copy[name] = value if name in clear or _is_time(value) else salt.hash(value)
+        elif kind is dict:
+            copy[name] = {}
+            room = _copy_small(value, copy[name], salt, clear, room)
+        elif kind in _PLAIN:
+            copy[name] = value
+        else:
+            return -1
+    return room
 
 
 def _scalar(value: Any, name: str, salt: Salt | None, clear: Container[str], strict: bool) -> bytes | None:

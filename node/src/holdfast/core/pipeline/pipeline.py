@@ -145,6 +145,8 @@ class Pipeline:
         if self.audit.devices or request.audited:
             try:
                 await self._audit_response(request, response, status)
+            except StandbyError:
+                raise
             except BaseException:
                 self.traffic.note(request, 500, began)
                 if response is not None and response.stream is not None:
@@ -178,6 +180,8 @@ class Pipeline:
         if self.audit.devices or request.audited:
             try:
                 await self.audit.response(request, Outcome(status, tuple(texts), cause=cause))
+            except StandbyError as forwarded:
+                return forwarded
             except ApiError as failed:
                 known, status = failed, failed.status
         self.traffic.note(request, status, began)
@@ -277,19 +281,21 @@ class Pipeline:
         if request.operation is Operation.UPDATE and request.client is not None:
             with contextlib.suppress(ApiError):  # The handler will report the error.
                 request.creates = await existence_check(request, request.client) is False
-        try:
-            await self.audit.request(request)
-        except ApiError:
-            if on_standby:
-                raise StandbyError from None
-            raise
+        mount = request.mount
+        has_no_effect = (
+            request.operation is Operation.READ
+            and mount is not None
+            and mount.entry.type == "kv"
+            and not request.wrap_ttl
+        )
+        await self.audit.request(request, forwards=on_standby, waits=not has_no_effect)
 
     async def _audit_forwarding(self, request: Request) -> None:
         """Write a 503 response to the audit log for a request that is forwarded because this server lost leadership.
 
         The new leader audits the request again.
         """
-        with contextlib.suppress(ApiError):
+        with contextlib.suppress(ApiError, StandbyError):
             await self.audit.response(
                 request, Outcome(503, ("this server lost leadership, so the request is forwarded to the new leader",))
             )

@@ -23,6 +23,7 @@ from holdfast.core.router import Route, Router
 from holdfast.logical.numbers import Encoded, Number
 from holdfast.logical.response import Operation, Response, StandbyError
 from holdfast.storage.types import NotLeader
+from tests.mounts import Mounted
 
 BY_API = AuditSettings(by_api=True, prefixing=True, kinds=DEVICES)
 
@@ -379,3 +380,48 @@ async def test_the_entry_of_a_failed_login_has_its_cause(node: Any, log: Path) -
     ):
         await node.call("POST", f"auth/{path}", body, "")
         assert entries(log)[-1]["error"] == error
+
+
+class LosingRequests:
+    """A device that fails to write request entries, and writes those of responses."""
+
+    async def request(self, _request: Request) -> Any:
+        return asyncio.ensure_future(asyncio.sleep(0, "the disk is full"))
+
+    async def response(self, _request: Request, _outcome: Any) -> None:
+        return None
+
+
+async def test_a_secret_is_withheld_if_only_its_request_entry_fails(node: Any) -> None:
+    await node.done("POST", "kv/a", {"v": "1"})
+    node.core.audit.broker.devices = [LosingRequests()]
+    for method, path in (("GET", "kv/a"), ("GET", "kv/missing"), ("POST", "kv/b")):
+        status, answer = await node.call(method, path, {"v": "2"})
+        assert (status, "is not carried out" in answer["errors"][0]) == (500, True)
+    assert node.core.audit.broker.request_failures == 3
+    node.core.audit.broker.devices = []
+    assert (await node.call("GET", "kv/b"))[0] == 404
+
+
+async def test_entries_follow_a_change_of_the_callers_policies(node: Any, log: Path) -> None:
+    token = await Mounted(node, "kv").token_of_entity()
+    entity = (await node.done("GET", "auth/token/lookup-self", token=token))["data"]["entity_id"]
+    await enable(node, log)
+    for policies in (["one"], ["two"]):
+        await node.done("POST", f"identity/entity/id/{entity}", {"policies": policies})
+        await node.done("POST", "cubbyhole/a", {"v": "1"}, token)
+        assert [entry["auth"]["identity_policies"] for entry in entries(log)[-2:]] == [policies] * 2
+        await node.call("GET", "kv/a", token=token)
+        assert entries(log)[-1]["auth"]["policy_results"] == {"allowed": False}
+
+
+async def test_small_data_is_hashed_like_any_other() -> None:
+    data = {
+        "a": "",
+        "open": "x",
+        "in": {"open": {"b": "y"}, "at": "2026-01-01T00:00:00Z", "n": Number("1.10"), "z": None},
+    }
+    small, stepwise = [
+        await hashed(data, Salt(b"k"), {"open"}, credential) for credential in (None, lambda name: False)
+    ]
+    assert b"".join(small) == b"".join(stepwise)
