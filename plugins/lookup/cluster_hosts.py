@@ -65,6 +65,8 @@ from ansible.module_utils.common.yaml import yaml_load
 from ansible.plugins.lookup import LookupBase
 from ansible.release import __version__
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._bytecode import use_cache
+
 RUNTIME = pathlib.Path(__file__).parents[2] / "meta" / "runtime.yml"
 PLAYBOOKS = pathlib.Path(__file__).parents[2] / "playbooks"
 SUGGESTED_VENV = "~/.venvs/ansible"
@@ -117,6 +119,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         """
         if fault := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
             raise AnsibleLookupError(fault)
+        use_cache()  # Every playbook begins with this lookup.
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of

@@ -377,6 +377,8 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     hosts = [preflight_checks.Host(**{name: entry[name] for name in SEEN}) for entry in params["hosts"]]
     leave_sealed = params["leave_sealed"]
     settings, problem = _settings(module)
+    if not params["recovery"] and all(host.running and not host.restart for host in hosts):
+        settings = dataclasses.replace(settings, recent={})  # The checks and the summary ask the same questions.
     # A new CA cannot verify the servers' current certificates, so they cannot be queried yet.
     blind = bool(params["ca_cert"]) and (params["new_ca"] or not os.path.exists(params["ca_cert"]))
     nodes = {} if blind else {node.url: node for node in read_nodes([host.url for host in hosts], settings)}

@@ -37,6 +37,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 
 MAX_REDIRECTS = 3
+RECENT_S = 2.0
 PARTIAL_DOWNLOAD_BYTES = 8 << 20  # bytes to request when only the beginning of a download is needed
 CHUNK = 1 << 16
 REDIRECTS = (301, 302, 307, 308)
@@ -53,6 +54,7 @@ class Settings:
     - `given`: the API addresses that the user supplied. All others were reported by servers.
     - `deadline`: the monotonic time until which rate-limited requests are retried.
     - `sessions`: the open connections, which copies of these settings share. Each new one would cost two round trips.
+    - `recent`: unless it is None, the responses of reads with their times. Each is used again for `RECENT_S`, or until a write.
     """
 
     token: str | None = dataclasses.field(default=None, repr=False)
@@ -68,6 +70,7 @@ class Settings:
     given: tuple[str, ...] = ()
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
     sessions: dict[tuple[object, ...], t.Any] = dataclasses.field(default_factory=dict, compare=False, repr=False)
+    recent: dict[tuple[object, ...], tuple[float, Response]] | None = dataclasses.field(default=None, compare=False, repr=False)
 
     def session(self, url: str) -> t.Any:
         """Return the requests session for `url`. Settings share one only if they verify and identify in the same way."""
@@ -139,7 +142,14 @@ class Client:
         self._session = settings.session(self.url)
 
     def get(self, path: str, ok: t.Sequence[int] = (200,)) -> Response:
-        return self._json("GET", path, None, ok)
+        recent = self.settings.recent
+        if recent is None:
+            return self._json("GET", path, None, ok)
+        key = (self._session, path, self.settings.token, self.settings.namespace, *ok)
+        known = recent.get(key)
+        if not known or time.monotonic() - known[0] > RECENT_S:
+            known = recent[key] = time.monotonic(), self._json("GET", path, None, ok)
+        return known[1]
 
     def put(self, path: str, body: t.Mapping[str, t.Any], timeout: float | None = None) -> Response:
         return self._json("PUT", path, body, (200, 204), timeout)
@@ -201,6 +211,8 @@ class Client:
 
         `body` is rewound before it is sent again.
         """
+        if method != "GET" and self.settings.recent:
+            self.settings.recent.clear()
         url, said = self._where(path), "the servers report the address"
         start = None if body is None or isinstance(body, bytes) else body.tell()
         hops = 0
