@@ -244,6 +244,10 @@ faults: venv ## Test real servers with kills, pauses, partitions, disk and clock
 	cd node && HOLDFAST_FAULTS=long ../$(BIN)/python -m pytest -q tests/chaos
 	cd node && ../$(BIN)/python -m tests.raft.kills 1000000
 
+.PHONY: soak
+soak: venv ## Run three servers under mixed load and kills for an hour, or for MINUTES; needs rclone
+	$(BIN)/python -m bench.soak $(MINUTES)
+
 .PHONY: attack
 attack: venv ## Fuzz each parser for SECONDS (default 900), then run the flood tests on a local cluster
 	cd node && ../$(BIN)/python -m tests.fuzz $(SECONDS)
