@@ -84,7 +84,10 @@ VAULT = Product(
 )
 KINDS = {kind.name: kind for kind in (HOLDFAST, OPENBAO, VAULT)}
 # The playbooks that also work with servers that this collection did not install.
-UNMANAGED_PLAYBOOKS = "status, unseal, seal, rekey, snapshot, restore, drill, policies, recover_quorum, shrink and rolling_restart"
+UNMANAGED_PLAYBOOKS = (
+    "status, unseal, seal, rekey, snapshot, restore, drill, policies, configure, export_config, snapshot_schedule, recover_secrets, "
+    "recover_quorum, shrink and rolling_restart"
+)
 
 
 def version_numbers(version: str) -> tuple[int, ...]:

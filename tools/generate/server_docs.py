@@ -232,7 +232,7 @@ TRANSIT = Block(
     {
         "address": (
             "required",
-            "The URL of the OpenBao or Vault that has the key, or of an agent or proxy. `unix:///PATH` is also accepted",
+            "The URL of the cluster that has the key, or of an agent or proxy. `unix:///PATH` is also accepted",
         ),
         "token": (
             "none, for a proxy that adds one",

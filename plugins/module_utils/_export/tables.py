@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What an export leaves out, and why. This module does no I/O.
+"""The objects and fields that an export leaves out, with the reasons. This module does no I/O.
 
 Objects are named by their routes, as in _migration/tables.py: the type of the mount, and the path below it with {} for a name.
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The transit seal, which uses a key in the transit engine of another OpenBao or Vault cluster (OpenBao: `seal
+"""The transit seal, which uses a key in the transit engine of another cluster (OpenBao: `seal
 "transit"`).
 
 The settings and the storage format are OpenBao's. Any call raises SealUnavailable if the other cluster cannot be
