@@ -60,7 +60,7 @@ async def test_mounts_as_recorded(leader: Any) -> None:
     ("path", "body", "text"),
     [
         ("x", {}, "backend type must be specified"),
-        ("x", {"type": "pki"}, "plugin not found in the catalog: pki"),
+        ("x", {"type": "database"}, "plugin not found in the catalog: database"),
         ("x", {"type": "kv", "options": {"version": "3"}}, "invalid version"),
         ("x", {"type": "system"}, "is not mountable"),
         ("sys", {"type": "kv"}, 'cannot mount "sys/"'),

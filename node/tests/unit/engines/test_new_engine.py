@@ -89,7 +89,7 @@ async def test_one_file_and_one_line_make_an_engine(dev: Any, restart: Any, monk
     assert (await again.call("GET", "hits/a"))[0] == 404
     await again.core.shutdown()
     status, body = await dev.call("POST", "sys/mounts/y", {"type": "nothing"})
-    assert body["errors"] == ["plugin not found in the catalog: nothing; this server has: counter, kv"]
+    assert body["errors"] == ["plugin not found in the catalog: nothing; this server has: counter, kv, pki, ssh, transit"]
 
 
 @pytest.fixture
