@@ -243,7 +243,7 @@ def test_surveys_are_valid(path: pathlib.Path) -> None:
         assert question["type"] in TYPES
         assert question["variable"] in known
         assert "default" not in question, "even an empty default would override the inventory"
-        assert not question["required"] or question["variable"] in ("holdfast_confirm", "holdfast_migrate_from")
+        assert not question["required"] or question["variable"] in ("holdfast_confirm", "holdfast_items", "holdfast_migrate_from")
         assert question["min"] <= question["max"]
         if question["type"] == "multiplechoice":
             assert len(question["choices"].split("\n")) > 1
