@@ -20,7 +20,7 @@ dependencies:
   galaxy:
     collections:
       - name: holdfast.raft
-        version: "==0.3.0"
+        version: "==0.4.0"
   system:
     - openssh-clients [platform:rpm]
     - sshpass [platform:rpm]
