@@ -72,6 +72,7 @@ class Actions:
         """Select the release that later plays install.
 
         - `this`: the checkout
+        - `previous`: the last released version, with its own playbooks
         - `next` or `broken`: a modified copy of the checkout
         - `live`: an OpenBao or Vault release file
         - `older`: an earlier version of that product

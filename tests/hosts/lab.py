@@ -202,7 +202,7 @@ class Lab:
             **kept,
             "HOME": str(self.home),
             "ANSIBLE_HOME": str(self.home / ".ansible"),
-            "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections),
+            "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections_of(self.release)),
             "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # This file does not exist. Naming it hides this machine's configuration.
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",

@@ -27,6 +27,7 @@ from release_mirror import Mirror, Signer
 PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.41"))
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
 THIS = "this"
+PREVIOUS, PREVIOUS_COMMIT = "previous", "f6717211"  # Version 0.3.0.
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.
 THEIRS = {LIVE, OLDER, VAULT}
 # Other server releases are made from the checkout by appending a line to this file.
@@ -42,6 +43,10 @@ class Packages:
     collections: pathlib.Path  # for ANSIBLE_COLLECTIONS_PATH
     archives: dict[str, pathlib.Path]  # Keyed by release.
     live: pathlib.Path  # A file system layer with an OpenBao or Vault binary, for scenarios that need one.
+
+    def collections_of(self, release: str) -> pathlib.Path:
+        """Return the directory with the collection that installs this release."""
+        return self.collections.parent / PREVIOUS / self.collections.name if release == PREVIOUS else self.collections
 
     def dump(self) -> str:
         return json.dumps(dataclasses.asdict(self), default=str)
@@ -59,13 +64,16 @@ def prepare(work: pathlib.Path, suites: set[str], releases: set[str], programs: 
     `programs` maps the releases in THEIRS to OpenBao or Vault binaries. The LIVE binary is installed under each name in `services`.
     """
     images = {suite: image(suite) for suite in sorted(suites)}
-    galaxy = str(pathlib.Path(sys.executable).parent / "ansible-galaxy")
-    done([galaxy, "collection", "build", "--output-path", str(work), str(ROOT)])
-    (artefact,) = work.glob("holdfast-raft-*.tar.gz")
-    done([galaxy, "collection", "install", "--offline", "--force", "-p", str(work / "collections"), str(artefact)])
+    install(ROOT, work)
     archives = {THIS: archive(ROOT / "node")}
     archives.update({release: release_file(programs[release], work) for release in releases & THEIRS})
-    for release in sorted(releases - {THIS} - THEIRS):
+    if PREVIOUS in releases:
+        checkout = work / PREVIOUS / "checkout"
+        done(["git", "clone", "--quiet", "--shared", "--no-checkout", str(ROOT), str(checkout)])
+        done(["git", "-C", str(checkout), "checkout", "--quiet", PREVIOUS_COMMIT])
+        install(checkout, work / PREVIOUS)
+        archives[PREVIOUS] = archive(checkout / "node", checkout)
+    for release in sorted(releases - archives.keys()):
         source = work / release
         shutil.copytree(ROOT / "node", source, ignore=shutil.ignore_patterns("tests", "__pycache__", ".*"))
         with open(source / CHANGED, "a") as stream:
@@ -76,6 +84,14 @@ def prepare(work: pathlib.Path, suites: set[str], releases: set[str], programs: 
         (live / "usr" / "bin").mkdir(parents=True, exist_ok=True)
         shutil.copy(programs[LIVE], live / "usr" / "bin" / service)
     return Packages(images, work / "collections", archives, live)
+
+
+def install(checkout: pathlib.Path, work: pathlib.Path) -> None:
+    """Build the artefact of a checkout, and install it in the directory `collections` in `work`."""
+    galaxy = str(pathlib.Path(sys.executable).parent / "ansible-galaxy")
+    done([galaxy, "collection", "build", "--output-path", str(work), str(checkout)])
+    (artefact,) = work.glob("holdfast-raft-*.tar.gz")
+    done([galaxy, "collection", "install", "--offline", "--force", "-p", str(work / "collections"), str(artefact)])
 
 
 def publish(file: pathlib.Path, place: pathlib.Path) -> dict[str, str]:
@@ -100,9 +116,9 @@ def publish(file: pathlib.Path, place: pathlib.Path) -> dict[str, str]:
     }
 
 
-def archive(source: pathlib.Path) -> pathlib.Path:
-    """Build the server archive for the machines from `source`, as `make dist` does."""
-    builder = ROOT / "roles" / "holdfast_node" / "files" / "build_archive.py"
+def archive(source: pathlib.Path, checkout: pathlib.Path = ROOT) -> pathlib.Path:
+    """Build the server archive for the machines from `source`, as `make dist` does in `checkout`."""
+    builder = checkout / "roles" / "holdfast_node" / "files" / "build_archive.py"
     targets = [f"--target={target}" for target in TARGETS]
     command = [sys.executable, str(builder), "--source", str(source), "--cache", str(ROOT / ".state" / "cache"), *targets]
     return pathlib.Path(json.loads(done(command))["path"])

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+about: a cluster that the previous release built is upgraded, rolled back with that release, upgraded for good, and restored from an old snapshot
+outage: 1
+steps:
+  - release: previous
+  - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - variables:
+      holdfast_audit: [{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]
+  - schedule: 30
+    keep: 0
+  - play: build
+  - play: snapshot
+    variables: {holdfast_snapshot_file: previous.snap}
+  - release: this
+  - play: status
+    prints: &previous_version '(True True 0\.3\.0 .*){3}'
+  - play: upgrade
+    away: 1
+  - play: status
+    prints: &this_version '(True True (?!0\.3\.0)\d.*){3}'
+  - play: configure
+    variables: &new_engine
+      holdfast_config: [{path: sys/mounts/transit, data: {type: transit}}]
+    fails: until the upgrade is finished
+  - snapshots: 1
+    kept: 99
+  - release: previous
+  - play: upgrade
+    away: 1
+  - play: status
+    prints: *previous_version
+  - snapshots: 1
+    kept: 99
+  - release: this
+  - play: upgrade
+    variables: {holdfast_finish_upgrade: true}
+    away: 1
+  - play: configure
+    variables: *new_engine
+  # Now a rollback must fail, and leave every server in service.
+  - release: previous
+  - play: upgrade
+    fails: format
+  - release: this
+  - play: build
+  - play: build
+    changed: 0
+  - play: restore
+    variables: {holdfast_snapshot_file: previous.snap}
+    outage: 10
+  - play: status
+    prints: *this_version
