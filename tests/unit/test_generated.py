@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import runpy
 import subprocess
 import sys
 
@@ -17,3 +18,9 @@ def test_generated_files_are_up_to_date(tool: str) -> None:
         [sys.executable, "-m", f"tools.generate.{tool}", "--check"], cwd=ROOT, capture_output=True, text=True, check=False
     )
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_site_lists_every_page_of_the_manual() -> None:
+    sections = runpy.run_path(str(ROOT / "tools" / "generate" / "site_pages.py"))["NAVIGATION"]
+    listed = {entry.rpartition("<")[2].rstrip(">") for entries in sections.values() for entry in entries}
+    assert {f"docs/{page.stem}" for page in ROOT.glob("docs/*.md")} - listed == set()

@@ -50,7 +50,16 @@ CSS = """
 # The theme's link to the home page is a fixed address, which would be wrong in subdirectories.
 HEADER = '{% set theme_documentation_home_url = pathto(root_doc) %}{% include "!extrabody.html" %}'
 NAVIGATION = {
-    "Start": ["docs/README", "docs/first-cluster", "docs/openbao", "docs/existing-cluster", "docs/concepts"],
+    "Start": [
+        "docs/README",
+        "docs/first-cluster",
+        "docs/releases",
+        "docs/openbao",
+        "docs/existing-cluster",
+        "docs/hosts",
+        "docs/firewalls",
+        "docs/concepts",
+    ],
     "Operate": [
         "docs/playbooks",
         "docs/add-remove-servers",
@@ -85,6 +94,7 @@ NAVIGATION = {
         "docs/audit",
         "docs/terraform",
         "AWX <awx/README>",
+        "docs/awx-home",
         "Molecule <docs/molecule>",
     ],
     "Reference": [
