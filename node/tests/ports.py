@@ -11,6 +11,7 @@ import random
 import socket
 
 _FIRST, _EACH, _WORKERS = 10_000, 3_000, 3  # below the ephemeral range and the playbook tests' range
+_BLOCKED = 10_080  # Browsers refuse to connect to it.
 _RANDOM = random.SystemRandom()
 
 
@@ -20,7 +21,7 @@ def free_ports(count: int) -> list[int]:
     found: list[int] = []
     while len(found) < count:
         port = _FIRST + worker * _EACH + _RANDOM.randrange(_EACH)
-        if port in found:
+        if port in found or port == _BLOCKED:
             continue
         with socket.socket() as probe:
             try:

@@ -25,6 +25,7 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
         page.set_viewport_size({"width": 1000, "height": 600})
         sign_in(page, standby, "cluster")
         main, row = page.get_by_role("main"), page.get_by_role("row").filter(has_text=victim.node_id)
+        alert = page.get_by_role("alert").filter(has_text=f"{victim.node_id} is ")  # An election can add others.
         expect(main).to_contain_text(f"Leader{leader.node_id}Failure tolerance1 serverLast snapshotNone")
         expect(main).to_contain_text("holdfast.raft.snapshot")
 
@@ -35,13 +36,13 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
         expect(row).to_contain_text("Not healthy")
         expect(main).to_contain_text("Failure tolerance0 servers")
         expect(main).not_to_contain_text("holdfast.raft.snapshot")
-        expect(page.get_by_role("alert")).to_contain_text("holdfast.raft.status")
+        expect(alert).to_contain_text("holdfast.raft.status")
         assert int(row.get_by_role("cell").nth(4).inner_text()) >= 5
         screenshot(page, "killed-member")
 
         victim.start()
         expect(row).to_contain_text("Sealed")
-        expect(page.get_by_role("alert")).to_contain_text("holdfast.raft.unseal")
+        expect(alert).to_contain_text("holdfast.raft.unseal")
         unseal_in_another_tab(page, cluster, victim)
         expect(main).to_contain_text("all members are healthy")
 
