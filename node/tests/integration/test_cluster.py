@@ -233,6 +233,17 @@ def test_a_server_whose_directory_is_gone_stops_and_counts_as_failed(make_cluste
     wait_for(noticed, "autopilot has noticed", 30)
 
 
+def test_the_leader_is_removed_through_a_standby(make_cluster: Make) -> None:
+    cluster = make_cluster(4)
+    for _ in range(3):
+        leader = cluster.leader()
+        others = [server for server in cluster.running() if server is not leader]
+        answer = others[0].post("sys/storage/raft/remove-peer", {"server_id": leader.node_id})
+        assert answer.status == 204, answer.body
+        leader.kill()
+        assert set(cluster.configuration()) == {server.node_id for server in others}
+
+
 def test_a_dr_operation_token_removes_with_a_warning_and_replaces_no_token(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()
