@@ -39,6 +39,7 @@ Set these variables in the inventory or with `-e`. A first cluster needs none of
 
 The playbooks reject a wrong type, or a name that is one typing error away from a known one, before they change anything.
 Any other unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
+A playbook also reads the variables of those that it includes: {included}.
 For the order in which token sources apply, see [Tokens and policies](tokens-and-policies.md#where-the-playbooks-find-the-token).
 
 The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and their certificates. They are documented with the roles
@@ -184,7 +185,8 @@ def variables() -> str:
         rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {setting.playbooks} | {text} |")
     taken = ["| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other)) for name, other in known.ROLE_ONLY.items()]
     common = "\n".join(f"- `{name}`: {use}" for name, use in COMMON.items())
-    return VARIABLES.format(common=common) + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
+    included = ", ".join(f"`{name}` ({', '.join(parts)})" for name, parts in sorted(known.INCLUDED.items()))
+    return VARIABLES.format(common=common, included=included) + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
 
 
 def main() -> int:

@@ -157,7 +157,7 @@ SETTINGS = {
         "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list of checksums. "
         "Without it, a download is verified by its signature.",
         f"{CHANGE}, drill",
-        "the file is not verified",
+        "a local file is not verified",
     ),
     "holdfast_firewall": Setting(
         "bool",

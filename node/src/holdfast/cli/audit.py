@@ -46,7 +46,7 @@ def _row(device: dict[str, Any]) -> tuple[str, ...]:
 @click.argument("options", nargs=-1, metavar="[KEY=VALUE]...")
 @click.option("--path", help="The name of the device. The default is its type.")
 @click.option("--description", default="", help="A description.")
-@click.option("--local", is_flag=True)
+@click.option("--local", is_flag=True, help="Do not replicate it to other clusters.")
 @client_command
 def enable(
     client: Client, kind: str, options: tuple[str, ...], path: str | None, description: str, local: bool

@@ -158,8 +158,17 @@ _OPTIONS = (
     click.option("--init", is_flag=True, help="Start the rotation, and print the nonce to submit with each key."),
     click.option("--status", "only_status", is_flag=True, help="Only show the progress."),
     click.option("--cancel", is_flag=True, help="Cancel the attempt, and discard the submitted keys."),
-    click.option("--key-shares", "-n", type=click.IntRange(1, 255), default=5, show_default=True),
-    click.option("--key-threshold", "-t", type=click.IntRange(1, 255), default=3, show_default=True),
+    click.option(
+        "--key-shares", "-n", type=click.IntRange(1, 255), default=5, show_default=True, help="The number of new keys."
+    ),
+    click.option(
+        "--key-threshold",
+        "-t",
+        type=click.IntRange(1, 255),
+        default=3,
+        show_default=True,
+        help="The number of new keys that are needed together.",
+    ),
     click.option("--nonce", default="", help="The nonce of the attempt."),
     click.option(
         "--target",

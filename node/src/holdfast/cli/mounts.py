@@ -39,8 +39,8 @@ _METHOD_DETAILS: tuple[Column, ...] = (
 )
 _SETTINGS = (
     click.option("--description", help="A description."),
-    click.option("--default-lease-ttl", metavar="TIME"),
-    click.option("--max-lease-ttl", metavar="TIME"),
+    click.option("--default-lease-ttl", metavar="TIME", help="The lifetime of what it issues, unless a role sets one."),
+    click.option("--max-lease-ttl", metavar="TIME", help="The longest lifetime of what it issues."),
     click.option("--options", multiple=True, metavar="KEY=VALUE", help="An option of this mount type; repeatable."),
     click.option("--version", type=click.IntRange(min=1), help="The engine's version, such as 2 for versioned KV."),
     click.option("--listing-visibility", metavar="hidden|unauth", help="Whether it is listed without a token."),
@@ -95,7 +95,7 @@ def _new(kind: str, local: bool, settings: dict[str, Any]) -> dict[str, Any]:
 @click.argument("engine", metavar="TYPE")
 @click.option("--path", help="The mount path. The default is the type.")
 @_settings
-@click.option("--local", is_flag=True)
+@click.option("--local", is_flag=True, help="Do not replicate it to other clusters.")
 @client_command
 def enable(client: Client, engine: str, path: str | None, local: bool, **settings: Any) -> None:
     """Enable an engine of a TYPE such as kv-v2."""
@@ -165,7 +165,7 @@ def auth() -> None:
 @click.option("--path", help="The mount path below auth/. The default is the type.")
 @_settings
 @_TOKEN_TYPE
-@click.option("--local", is_flag=True)
+@click.option("--local", is_flag=True, help="Do not replicate it to other clusters.")
 @client_command
 def enable_method(client: Client, method: str, path: str | None, local: bool, **settings: Any) -> None:
     """Enable an auth method of a TYPE such as approle or userpass."""
@@ -181,7 +181,7 @@ def enable_method(client: Client, method: str, path: str | None, local: bool, **
 @click.option(
     "--user-lockout-threshold", "lockout_threshold", metavar="N", help="The number of failed logins that locks a user."
 )
-@click.option("--user-lockout-duration", "lockout_duration", metavar="TIME", help="The duration.")
+@click.option("--user-lockout-duration", "lockout_duration", metavar="TIME", help="How long a user stays locked.")
 @click.option(
     "--user-lockout-counter-reset-duration",
     "lockout_counter_reset_duration",

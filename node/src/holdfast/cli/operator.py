@@ -56,8 +56,16 @@ def _is_default(context: click.Context, name: str) -> bool:
     show_default=True,
     help="The number of recovery keys, with auto-unseal.",
 )
-@click.option("--recovery-threshold", type=click.IntRange(0, 255), default=3, show_default=True)
-@click.option("--recovery-pgp-keys", default="", metavar="FILE,…")
+@click.option(
+    "--recovery-threshold",
+    type=click.IntRange(0, 255),
+    default=3,
+    show_default=True,
+    help="The number of recovery keys that are needed together.",
+)
+@click.option(
+    "--recovery-pgp-keys", default="", metavar="FILE,…", help="A public PGP key to encrypt each recovery key with."
+)
 @click.option(
     "--root-token-pgp-key", default="", metavar="FILE", help="A public PGP key to encrypt the root token with."
 )

@@ -39,12 +39,12 @@ def _pem(value: str | None) -> str:
 @click.argument("leader_address", required=False, default="")
 @click.option("--retry", is_flag=True, help="Retry in the background until the join succeeds.")
 @click.option("--non-voter", is_flag=True, help="Join without a vote.")
-@click.option("--leader-ca-cert", metavar="PEM|@FILE")
-@click.option("--leader-client-cert", metavar="PEM|@FILE")
-@click.option("--leader-client-key", metavar="PEM|@FILE")
-@click.option("--leader-tls-servername", metavar="NAME")
-@click.option("--auto-join-scheme", type=click.Choice(["http", "https"]))
-@click.option("--auto-join-port", type=click.IntRange(1, 65535))
+@click.option("--leader-ca-cert", metavar="PEM|@FILE", help="The CA certificate to verify the leader with.")
+@click.option("--leader-client-cert", metavar="PEM|@FILE", help="The client certificate to present to the leader.")
+@click.option("--leader-client-key", metavar="PEM|@FILE", help="The key of that client certificate.")
+@click.option("--leader-tls-servername", metavar="NAME", help="The name to expect in the leader's certificate.")
+@click.option("--auto-join-scheme", type=click.Choice(["http", "https"]), help="The scheme of discovered addresses.")
+@click.option("--auto-join-port", type=click.IntRange(1, 65535), help="The port of discovered addresses.")
 @client_command
 @format_option
 def join(client: Client, leader_address: str, form: str, **given: Any) -> None:
@@ -255,12 +255,16 @@ def autopilot_get(client: Client, form: str) -> None:
 
 
 @autopilot.command("set-config", short_help="Change the autopilot configuration.")
-@click.option("--cleanup-dead-servers", type=bool)
-@click.option("--last-contact-threshold", metavar="DURATION")
-@click.option("--dead-server-last-contact-threshold", metavar="DURATION")
-@click.option("--server-stabilization-time", metavar="DURATION")
-@click.option("--min-quorum", type=click.IntRange(0))
-@click.option("--max-trailing-logs", type=click.IntRange(0))
+@click.option("--cleanup-dead-servers", type=bool, help="Remove dead servers. This needs -min-quorum.")
+@click.option(
+    "--last-contact-threshold", metavar="DURATION", help="A server is unhealthy after this long without contact."
+)
+@click.option(
+    "--dead-server-last-contact-threshold", metavar="DURATION", help="A server is dead after this long without contact."
+)
+@click.option("--server-stabilization-time", metavar="DURATION", help="A new server must be healthy this long to vote.")
+@click.option("--min-quorum", type=click.IntRange(0), help="Removing dead servers leaves at least this many voters.")
+@click.option("--max-trailing-logs", type=click.IntRange(0), help="How many entries a healthy server may lag behind.")
 @any_format
 @client_command
 def autopilot_set(client: Client, **given: Any) -> None:

@@ -41,7 +41,9 @@ def _no_recovery(_context: click.Context, _option: click.Parameter, wanted: bool
     "--config", "paths", multiple=True, type=click.Path(path_type=Path), help="A file or directory; repeatable."
 )
 @click.option("--dev", is_flag=True, help="In memory, unsealed, root token printed; for trying things out only.")
-@click.option("--dev-listen-address", default="127.0.0.1:8200", show_default=True)
+@click.option(
+    "--dev-listen-address", default="127.0.0.1:8200", show_default=True, help="The address of a development server."
+)
 @click.option(
     "--dev-tls", is_flag=True, help="As --dev, with a certificate of its own, which is removed with the server."
 )

@@ -33,20 +33,20 @@ def _given(text: str) -> str:
 
 @token.command("create", short_help="Create a token.")
 @click.option("--id", help="The token's value. By default it is random.")
-@click.option("--display-name", metavar="NAME")
+@click.option("--display-name", metavar="NAME", help="A name for lookups and audit logs.")
 @click.option("--ttl", metavar="TIME", help="The token's lifetime, such as 30m.")
 @click.option("--explicit-max-ttl", metavar="TIME", help="The maximum lifetime, including renewals.")
 @click.option(
     "--period", metavar="TIME", help="Make a periodic token, which stays valid while it is renewed this often."
 )
-@click.option("--renewable/--no-renewable", default=True)
+@click.option("--renewable/--no-renewable", default=True, help="Whether the token can be renewed. By default, it can.")
 @click.option("--orphan", "no_parent", is_flag=True, help="Create the token without a parent.")
-@click.option("--no-default-policy", is_flag=True)
+@click.option("--no-default-policy", is_flag=True, help="Do not add the policy `default`.")
 @click.option(
     "--use-limit", "num_uses", type=click.IntRange(min=0), help="The number of requests that the token allows."
 )
 @click.option("--role", default="", metavar="NAME", help="The token role that sets its policies and limits.")
-@click.option("--type", type=click.Choice(["service", "batch"]))
+@click.option("--type", type=click.Choice(["service", "batch"]), help="The token's type. holdfast has no batch tokens.")
 @click.option("--metadata", "meta", multiple=True, metavar="KEY=VALUE", help="A metadata entry; repeatable.")
 @click.option("--policy", "policies", multiple=True, metavar="NAME", help="A policy for the token; repeatable.")
 @client_command
@@ -79,7 +79,7 @@ def lookup(client: Client, printer: Printer, token: str, accessor: bool) -> None
 @token.command("renew", short_help="Extend the lifetime of a token.")
 @_TOKEN
 @_ACCESSOR
-@click.option("--increment", "-i", metavar="TIME", help="The duration.")
+@click.option("--increment", "-i", metavar="TIME", help="The new lifetime, counted from now.")
 @client_command
 @response_options
 def renew(client: Client, printer: Printer, token: str, accessor: bool, increment: str | None) -> None:
