@@ -186,6 +186,8 @@ class Lab:
             "ansible_user": ADMIN,
             "ansible_become": True,
             "ansible_ssh_private_key_file": str(self._key),
+            # Ansible's default without compression, which takes half a minute for each copy of Vault.
+            "ansible_ssh_args": "-o ControlMaster=auto -o ControlPersist=60s",
             "ansible_ssh_common_args": "-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null",
             "holdfast_cluster_name": self.cluster,
             "server_archive": str(self.packages.archives[THIS]),
