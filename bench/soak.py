@@ -24,7 +24,7 @@ from typing import Any
 
 from cryptography import x509
 
-from bench.bench import ROOT, VALUE, LocalCluster, Server, accepted, memory
+from bench.bench import ROOT, LocalCluster, Server, accepted, memory
 from bench.engines import CSR, HOLDFAST, prepared
 
 sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests" / "playbooks")]
@@ -35,6 +35,7 @@ from single_server import Api, SingleServer
 ROUNDS = 21  # Each has one kill.
 PAUSE_S = 0.1  # Between two operations of one client.
 LIFETIME_S = 300  # Of tokens and certificates, so that the amount of data levels off too.
+VALUE = "x" * 16384  # The log must fill up several times, because memory and disk use grow until it is compacted.
 GROWTH = 1.2  # The allowed ratio of the last third's peak to the earlier one.
 
 
