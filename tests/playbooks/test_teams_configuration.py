@@ -153,7 +153,7 @@ def test_check_and_set_and_audited_headers(server: SingleServer) -> None:
 def test_a_policy_names_an_auth_method_by_its_path(server: SingleServer, warnings: list[str]) -> None:
     block = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "configure.md").read_text())[1]
     mount, policy = loaded(block)
-    for _ in range(2):  # The second mount has another accessor.
+    for _run in range(2):  # The second mount has another accessor.
         settles(server, mount, policy)
         assert f"aliases.{read(server, 'sys/auth')['kubernetes/']['accessor']}.metadata" in read(server, policy["path"])["policy"]
         settles(server, absent(mount["path"]), allow_unmount=True)
@@ -247,9 +247,9 @@ def loaded(text: str) -> Entries:
 def fill(server: SingleServer) -> None:
     """Configure a server by hand, as a team would."""
 
-    def write(path: str, /, **body: t.Any) -> t.Any:
-        response = server.request("PUT", path, body)
-        assert response.ok, f"{path}: {response.text}"
+    def write(endpoint: str, **body: t.Any) -> t.Any:
+        response = server.request("PUT", endpoint, body)
+        assert response.ok, f"{endpoint}: {response.text}"
         return response.json() if response.content else {}
 
     if server.program != HOLDFAST:
@@ -309,7 +309,7 @@ def test_an_export_changes_nothing_and_makes_an_empty_cluster_equal(program: str
         assert {"apps/", "auth/own-userpass/users/ann", "identity/entity/name/robot (its aliases)"} <= set(result["left_out"])
         assert not export(old, tmp_path / "old.yml")["changed"]
         assert not apply(old, *loaded(text))["changed"]
-        assert [apply(new, *loaded(text))["changed"] for _ in range(2)] == [True, False]
+        assert [apply(new, *loaded(text))["changed"] for _run in range(2)] == [True, False]
         export(new, tmp_path / "new.yml")
         first, second = ({one["path"]: one.get("data") for one in loaded((tmp_path / name).read_text())} for name in ("old.yml", "new.yml"))
         assert second == first

@@ -68,11 +68,11 @@ def test_rules_that_a_member_may_need_are_not_pruned() -> None:
     assert (set(found["firewall"]["keep"]), found["pruning"]) == ({"n1", "n2", "unlisted"}, ["n1", "n2"])
 
 
-def verdict(failures: dict[str, str], origin: str = "n3", listening: t.Any = LISTEN, facts: t.Any = (), **given: t.Any) -> str:
+def verdict(failures: dict[str, str], origin: str = "n3", listening: t.Any = tuple(LISTEN), facts: t.Any = (), **given: t.Any) -> str:
     """Return the error or the warnings when n3 joins."""
     hosts = {host: values if host in given.get("limit", ALL) else {} for host, values in inspected(**dict(facts)).items()}
     for values in filter(None, hosts.values()):
-        result = {"listening": listening, "failures": {}, "zones": {"192.0.2.13": "work"}}
+        result = {"listening": list(listening), "failures": {}, "zones": {"192.0.2.13": "work"}}
         values.update(_hf_connected=result, _hf_listened=result, _hf_firewall={"changed": True})
     hosts[origin]["_hf_connected"]["failures"] = {f"https://{at}": {"reason": why, "source": "192.0.2.13"} for at, why in failures.items()}
     try:
