@@ -374,12 +374,13 @@ def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(postgr
 
 
 @gate
-@any_product
 @pytest.mark.parametrize(("name", "reason"), [("core/keyring", "failed on it"), ("logical/", "these secrets differ: one/a, ")])
-def test_a_holdfast_that_cannot_read_the_data_fails(server: SingleServer, tmp_path: pathlib.Path, name: str, reason: str) -> None:
+def test_a_holdfast_that_cannot_read_the_data_fails(tmp_path: pathlib.Path, name: str, reason: str) -> None:
     archive = faulty_archive(tmp_path, f'"{name}', f'"other-{name}')
-    given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_node_archive": archive}
-    report = Drill(server, tmp_path, **given).report("failed")
+    with SingleServer(HOLDFAST, tmp_path / "server") as server:  # The shared server may hold the snapshot job's record too.
+        fill(server)
+        given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_node_archive": archive}
+        report = Drill(server, tmp_path, **given).report("failed")
     assert report["reason"].startswith("the snapshot is good, but the upgrade")
     assert reason in report["reason"]
 
