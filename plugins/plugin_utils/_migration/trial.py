@@ -52,7 +52,8 @@ class Trial:
             return self._compare_declarations(expected, str(exc))
         comparison = Comparison(self._old, record.Inventory.of(result["inventory"]), expected, time.time())
         broken = {path: reason for path, reason in result["unreadable"].items() if not path.startswith(AUDIT)}
-        found = [finding for finding in comparison.findings if _counts(finding) and finding.path not in broken]
+        converted = expected.accepted - set(report["accepted"])  # The converter changes these settings to keep a behaviour.
+        found = [one for one in comparison.findings if _counts(one) and one.path not in broken and one.name not in converted]
         if suspects := [finding for finding in found if finding.name not in expected.accepted]:
             changed = self._changed_since(suspects, report)
             found = [finding for finding in found if finding not in changed]

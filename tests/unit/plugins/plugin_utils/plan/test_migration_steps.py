@@ -586,6 +586,17 @@ def test_the_declared_fields_count_if_the_key_service_is_unavailable(tmp_path):
     assert (len(world.called("new copy")), world.called("new migration_target")[-1]["declare"]) == (1, ["database"])
 
 
+def test_a_setting_that_the_converter_changes_needs_no_consent(tmp_path):
+    world = World(tmp_path)
+    changed = [{"name": ROLE.name, "field": "rotation_schedule"}]
+    world.answers["old migration_convert"] = {"report": {"left_behind": [], "refusals": [], "changed_settings": changed}}
+    world.items, world.copy = [[SCHEDULED]], [ROLE._replace(fields={"username": "other"})]
+    with pytest.raises(RaftError, match=rf"holdfast_leave_behind={ROLE.name}:username\)"):
+        world.run()
+    world.copy = [ROLE]
+    world.assert_moved(world.run())
+
+
 def test_an_accepted_finding_reaches_the_proof_and_not_the_converter(tmp_path):
     world = World(tmp_path)
     world.items = [[SCHEDULED]]
