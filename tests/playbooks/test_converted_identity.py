@@ -83,13 +83,13 @@ def write_policy(server: Api, name: str, rules: dict[str, str], **more: object) 
     call(server, f"sys/policies/acl/{name}", {"policy": text, **more})
 
 
-def move(old: SingleServer, new: SingleServer, *tokens: str) -> Json:
+def move(old: SingleServer, new: SingleServer, *tokens: str, accepted: t.Sequence[str] = ()) -> Json:
     """Convert and restore a snapshot, check that the proof finds no difference, and return the report."""
     proof(old, "recorded", old.home / "inventory")
     path, keys = saved(old)
     path, report = accept_all(path, product(new.program), {**keys, "tokens": tokens})
     restore(new, old, path.read_bytes())
-    assert differences(new, old.home / "inventory", report) == {}
+    assert differences(new, old.home / "inventory", {**report, "accepted": list(accepted)}) == {}
     return report
 
 
@@ -215,11 +215,12 @@ def test_a_deny_rule_that_needs_alias_metadata_stops_the_login(tmp_path: pathlib
         template = f"{{{{identity.entity.aliases.{enable(old, 'local', 'userpass')}.custom_metadata.banned}}}}"
         write_policy(old, "app", {"sys/*": "read", f"sys/{template}": "deny"})
         call(old, "auth/local/users/other", {"password": VALUE, "policies": "app", "alias_metadata": {"team": "a"}})
-        assert run_module(migration_check.main, old.options(to="openbao", leave_behind=["agent-registry/"]))["refusals"] == []
+        accepted = ["agent-registry/", *(f"auth/local/users/{name}:alias_metadata" for name in ("other", "banned"))]
+        assert run_module(migration_check.main, old.options(to="openbao", leave_behind=accepted))["refusals"] == []
         call(old, "auth/local/users/banned", {"password": VALUE, "policies": "app", "alias_metadata": {"banned": "mounts"}})
-        assert dropped(move(old, new)) == {"auth/local/users/banned"}
+        assert dropped(move(old, new, accepted=["auth/local/users/other:alias_metadata"])) == {"auth/local/users/banned"}
         assert [reads(old, log_in(old, name)) for name in ("other", "banned")] == [True, False]
-        refusals = run_module(migration_check.main, old.options(to="openbao", leave_behind=["agent-registry/"]))["refusals"]
+        refusals = run_module(migration_check.main, old.options(to="openbao", leave_behind=accepted))["refusals"]
         assert ["auth/local/users/banned" in refusal for refusal in refusals] == [True]
 
 
