@@ -173,7 +173,7 @@ def _available_voters(hosts: t.Sequence[Host], holders: t.Sequence[Host], surviv
     """Return the voters that could take part in an election: those with data, and those that run on hosts out of this run's reach."""
     running = set(survivor.listening) - {host.node_id for host in hosts if host.reached}
     able = running | {host.node_id for host in holders if not host.removed}
-    return [node_id for node_id, votes in survivor.membership.items() if votes and node_id in able]
+    return sorted(node_id for node_id, votes in survivor.membership.items() if votes and node_id in able)
 
 
 def _check_identity(wanted: t.Sequence[Host], survivor: Host) -> None:

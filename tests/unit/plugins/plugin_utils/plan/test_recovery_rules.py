@@ -61,6 +61,7 @@ REFUSALS = {
     "a leader": ([log("a"), log("b"), lost("c")], "a", "a is its leader"),
     "a leader outside the inventory": ([log("a")], "https://b:8200", "https://b:8200 is its leader"),
     "a quorum has data": ([log("a"), log("b"), lost("c")], "", "has data or is running: a, b"),
+    "a quorum that joined in another order": ([log(name, members="acb") for name in "abc"], "", "has data or is running: a, b, c"),
     "a quorum with a host to remove": ([log("a"), log("b", lost=True), lost("c")], "", "has data or is running: a, b"),
     "a quorum runs out of reach": ([log("a", listening=("b",)), lost("b"), lost("c")], "", "has data or is running: a, b"),
     "unreachable": ([log("a"), empty("b", reached=False), lost("c")], "", "b cannot be reached"),
