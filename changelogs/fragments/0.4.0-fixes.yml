@@ -42,6 +42,7 @@ bugfixes:
   - modules - a power failure shortly after a run no longer loses a newly written key, certificate, snapshot, dump or configuration.
   - awx - ``configure.yml`` keeps the credentials that you have added to job templates.
   - brief callback - progress lines reach a pipe at once, and name no skipped task or play.
+  - brief callback - with ansible-core 2.22, a failed loop showed "One or more items failed" instead of its error.
   - node - with auto-unseal, a server that was sealed a moment after its initialization unsealed itself again.
   - node - reads at a standby no longer fail while identities are written, and a standby accepts auth settings as large as the leader does.
   - node - the web UI shows all of a folder under ``pagination_limit``, and leads from a standby that redirects to the active server.

@@ -62,6 +62,7 @@ class CallbackModule(CallbackBase):
         self._running: tuple[str, float] | None = None  # the task's name and start time
         self._last_output = time.monotonic()
         self._errors: set[str] = set()
+        self._failed_items: dict[str, list[t.Mapping[str, t.Any]]] = {}  # of each host's current task
         self._problems: list[str] = []
         self._predicted_task = ""
         self._ended = threading.Event()
@@ -83,6 +84,7 @@ class CallbackModule(CallbackBase):
         """Note the play's heading, with the host if it runs on one at a time, and the task for the progress lines."""
         if play := self._play:
             self._play, self._heading = None, f"- {play.get_name().strip()}{f': {host.get_name()}' if play.serial in (1, [1]) else ''}"
+        self._failed_items.pop(host.get_name(), None)
         name = _name(task)
         if _is_action(task, "pause"):  # It may be waiting at a prompt.
             self._running = None
@@ -103,6 +105,10 @@ class CallbackModule(CallbackBase):
         for item in _items(result):
             if item.get("changed") and item.get("diff") and (text := self._get_diff(item["diff"])):
                 self._print(f"{result._host.get_name()}: {_name(result._task)}:\n{text}")
+
+    def v2_runner_item_on_failed(self, result: t.Any) -> None:
+        """Remember a failed item. Newer versions of ansible-core do not mark it in the result of the whole loop."""
+        self._failed_items.setdefault(result._host.get_name(), []).append(result._result)
 
     def v2_runner_on_failed(self, result: t.Any, ignore_errors: bool = False) -> None:
         self._handle_warnings(result._result)
@@ -125,7 +131,7 @@ class CallbackModule(CallbackBase):
 
     def _print_failure(self, what: str, result: t.Any) -> None:
         """Print the host and the task, and each error that has not been printed yet."""
-        failed = [item for item in _items(result) if item.get("failed") or item.get("unreachable")] or [result._result]
+        failed = self._failed_items.pop(result._host.get_name(), [result._result])
         errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
         begun = [known.rstrip(".") + ". " for known in self._errors]  # A later task may add the errors in the servers' logs.
         self._errors.update(errors)
