@@ -31,6 +31,7 @@ class Detector:
         self._urls: dict[str, str] = {}
         self._numbers = itertools.count()
         self._clients: dict[str, threading.Event] = {}
+        self._poller = threading.Thread()
         self._keys: list[pathlib.Path] = []
         self._ca = pathlib.Path()
 
@@ -44,11 +45,16 @@ class Detector:
 
     def follow(self, urls: dict[str, str]) -> None:
         """Send requests only to these servers (name -> URL) from now on."""
+        if self._urls and not self._poller.is_alive():
+            raise RuntimeError("the polling of the servers ended with the error above, so unavailable servers went unnoticed")
         before, self._urls = self._urls, urls
         if urls and not before:
-            threading.Thread(target=self._look, daemon=True).start()
+            self._poller = threading.Thread(target=self._look, daemon=True)
+            self._poller.start()
         for name in set(self._clients) - set(urls):
             self._clients.pop(name).set()
+        if before and not urls:
+            self._poller.join()  # The next step may delete the keys or the CA.
         if set(urls) - set(self._clients):
             self._mount(next(iter(urls.values())))
         for name in set(urls) - set(self._clients):

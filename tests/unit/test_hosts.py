@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import pathlib
 import sys
+import threading
+import time
 
 import pytest
 
@@ -12,6 +14,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from hosts import __main__ as program
 from hosts import images, scenario
+from hosts.detector import Detector
 from hosts.ledger import Ledger, Span, Write
 
 
@@ -106,3 +109,39 @@ def test_a_restore_gives_exactly_the_state_of_its_snapshot() -> None:
     assert found.faults({"a", "c"}, 20, *origin) == []
     assert found.faults({"a", "while-saving", "while-restoring", "c"}, 20, *origin) == []
     assert len(found.faults({"b", "c"}, 20, *origin)) == 2
+
+
+@pytest.fixture
+def detector(monkeypatch: pytest.MonkeyPatch) -> Detector:
+    """Return a detector that only polls."""
+    for name in ("_mount", "_client"):
+        monkeypatch.setattr(Detector, name, lambda *_: None)
+    return Detector()
+
+
+def test_the_last_poll_ends_before_the_next_step(detector: Detector, monkeypatch: pytest.MonkeyPatch) -> None:
+    polling = threading.Event()
+
+    def is_away(url: str) -> bool:
+        polling.set()
+        time.sleep(0.2)
+        return True
+
+    monkeypatch.setattr(detector, "_is_away", is_away)
+    detector.follow({"n1": "unused"})
+    assert polling.wait(60)
+    detector.follow({})
+    assert detector.ledger.away(since=0) == {"n1"}
+
+
+def test_an_error_while_polling_fails_the_scenario(detector: Detector, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+    failed = threading.Event()
+    monkeypatch.setattr(threading, "excepthook", lambda _: failed.set())
+    detector.login(tmp_path / "missing.json", tmp_path / "ca.pem")
+    before = set(threading.enumerate())
+    detector.follow({"n1": "unused"})
+    assert failed.wait(60)
+    for thread in set(threading.enumerate()) - before:
+        thread.join(60)
+    with pytest.raises(RuntimeError, match="polling"):
+        detector.follow({"n1": "unused"})
