@@ -3,6 +3,7 @@
 security_fixes:
   - awx - a path that is exposed to isolated jobs, as the manual advised for ``holdfast_home``, is readable by every job on that node. Use
     ``holdfast_awx_volume_claim`` or ``holdfast_awx_instance_group``, and move the files there.
+  - api_objects - the removal of a large mount may take ``wait_timeout``. It used to fail after the ``timeout`` of an ordinary request.
   - api_objects - masked text in a path or a diff no longer reveals that a password equals a name.
   - migrate, restore - after a move out of holdfast, a JWT mount with ``oidc_discovery_url`` accepted tokens of any issuer. The conversion
     now sets ``bound_issuer``. Set it yourself in a cluster that you moved with 0.3.0.

@@ -83,7 +83,7 @@ options:
     type: bool
     default: false
   wait_timeout:
-    description: Seconds to wait for a leader, and for a KV mount to finish its upgrade to version 2.
+    description: Seconds to wait for a leader, for a KV mount to finish its upgrade to version 2, and for the removal of each mount.
     type: int
     default: 60
 seealso:

@@ -232,7 +232,7 @@ def test_many_objects_settle_change_and_are_exported(server: SingleServer, tmp_p
         roles = [entry(f"auth/many{count}/role/r{number}", bound_cidr_list=network, token_ttl="20m") for number in range(count)]
         assert len(set(settles(server, mount, *roles)["written"]) - {mount["path"]}) == count
     assert {role["path"] for role in roles} <= set(export(server, tmp_path / "config.yml")["exported"])
-    settles(server, absent(mount["path"]), allow_unmount=True)
+    settles(server, absent(mount["path"]), allow_unmount=True, wait_timeout=300)  # The server deletes thousands of keys in turn.
 
 
 def export(server: SingleServer, path: pathlib.Path) -> dict[str, t.Any]:

@@ -154,8 +154,8 @@ class Client:
     def put(self, path: str, body: t.Mapping[str, t.Any], timeout: float | None = None) -> Response:
         return self._json("PUT", path, body, (200, 204), timeout)
 
-    def delete(self, path: str, body: t.Mapping[str, t.Any] | None = None) -> Response:
-        return self._json("DELETE", path, body, (200, 204))
+    def delete(self, path: str, body: t.Mapping[str, t.Any] | None = None, timeout: float | None = None) -> Response:
+        return self._json("DELETE", path, body, (200, 204), timeout)
 
     def put_raw(self, path: str, body: t.Mapping[str, t.Any]) -> bytes:
         """Send a PUT and return the response body unparsed, so that the caller can save it before doing anything else."""

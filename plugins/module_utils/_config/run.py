@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.change impor
 from ansible_collections.holdfast.raft.plugins.module_utils._config.client import ConfigClient
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Configuration, Entry, suggestion
 from ansible_collections.holdfast.raft.plugins.module_utils._config.record import Record
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import OutcomeUnknown, RaftError, Refused
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 SHOWN_CHARACTERS = 200
@@ -114,8 +114,22 @@ class Run:
         """Make the planned deletions. Call this only when all other entries are in place."""
         for change in changes:
             if not change.entry.present:
-                objects.request(self.waiter, functools.partial(self.client.delete, _kv.quoted(change.entry.path)))
+                self._delete(change.entry)
                 self.done.append(change)
+
+    def _delete(self, entry: Entry) -> None:
+        """Delete an object. Wait longer for a mount, because OpenBao and Vault delete each of its keys before they respond."""
+        timeout = max(self.waiter.timeout, self.client.settings.timeout) if entry.is_mount else None
+        try:
+            objects.request(self.waiter, functools.partial(self.client.delete, _kv.quoted(entry.path), timeout=timeout))
+        except OutcomeUnknown as exc:
+            if not entry.is_mount:
+                raise
+            raise OutcomeUnknown(
+                f"{exc}. The server may still be deleting the data in {entry.path}. Run this again later, and raise wait_timeout "
+                "(in the playbooks: holdfast_wait_timeout) for large mounts",
+                **exc.details,
+            ) from None
 
     @property
     def _mounts(self) -> list[Entry]:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 
 import pytest
+import requests
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry
@@ -149,6 +150,25 @@ def test_removing_a_namespace_needs_a_confirmation_too():
     """holdfast has no namespaces, so the rule is asked directly."""
     entries = (Entry("sys/namespaces/team", present=False), Entry("sys/namespaces/team"), Entry("one/a", present=False))
     assert list(map(destroys_data, entries)) == [True, False, False]
+
+
+@pytest.mark.parametrize(("timeout", "wait_timeout", "removed"), [(30, 120, True), (120, 0, True), (30, 60, False)])
+def test_the_removal_of_a_mount_that_takes_100_seconds(apply, monkeypatch, timeout, wait_timeout, removed):
+    send = requests.Session.request
+
+    def request(session, method, url, **options):
+        if method == "DELETE" and options["timeout"][1] < 100:
+            raise requests.ReadTimeout
+        return send(session, method, url, **options)
+
+    apply(entry("sys/mounts/large", type="kv"))
+    monkeypatch.setattr(requests.Session, "request", request)
+    options = {"allow_unmount": True, "timeout": timeout, "wait_timeout": wait_timeout}
+    if removed:
+        assert apply(absent("sys/mounts/large"), **options)["deleted"] == ["sys/mounts/large"]
+    else:
+        with pytest.raises(ModuleFailed, match=r"may still be deleting the data in sys/mounts/large\. .*wait_timeout"):
+            apply(absent("sys/mounts/large"), **options)
 
 
 def test_a_mount_is_tuned_in_place_and_removed_only_on_request(server, settles, apply):
