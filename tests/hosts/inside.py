@@ -38,6 +38,8 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
                     "journalctl -n 20 --no-pager -o cat -u holdfast -u openbao -u vault -u 'holdfast-snapshot*'", check=False
                 ).stdout
                 print(f"--- {name}:\n{log}")
+        if (s3_log := lab.place / "s3" / "log").exists():
+            print("--- S3 server:", *s3_log.read_text(errors="replace").splitlines()[-20:], sep="\n")
         return 1
     report.write_text(str(actions.longest))
     return 0
