@@ -3,7 +3,6 @@
 security_fixes:
   - awx - a path that is exposed to isolated jobs, as the manual advised for ``holdfast_home``, is readable by every job on that node. Use
     ``holdfast_awx_volume_claim`` or ``holdfast_awx_instance_group``, and move the files there.
-  - api_objects - the removal of a large mount may take ``wait_timeout``. It used to fail after the ``timeout`` of an ordinary request.
   - api_objects - masked text in a path or a diff no longer reveals that a password equals a name.
   - migrate, restore - after a move out of holdfast, a JWT mount with ``oidc_discovery_url`` accepted tokens of any issuer. The conversion
     now sets ``bound_issuer``. Set it yourself in a cluster that you moved with 0.3.0.
@@ -42,6 +41,7 @@ bugfixes:
   - playbooks - the next steps no longer name the make targets of the local test cluster when your own Makefile runs a playbook.
   - modules - a power failure shortly after a run no longer loses a newly written key, certificate, snapshot, dump or configuration.
   - awx - ``configure.yml`` keeps the credentials that you have added to job templates.
+  - api_objects - the removal of a large mount may take ``wait_timeout``. It used to fail after the ``timeout`` of an ordinary request.
   - brief callback - progress lines reach a pipe at once, and name no skipped task or play.
   - brief callback - with ansible-core 2.22, a failed loop showed "One or more items failed" instead of its error.
   - node - with auto-unseal, a server that was sealed a moment after its initialization unsealed itself again.

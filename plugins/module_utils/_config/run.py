@@ -118,7 +118,7 @@ class Run:
                 self.done.append(change)
 
     def _delete(self, entry: Entry) -> None:
-        """Delete an object. Wait longer for a mount, because OpenBao and Vault delete each of its keys before they respond."""
+        """Delete an object. Wait longer for a mount, because OpenBao deletes each of its keys before it responds."""
         timeout = max(self.waiter.timeout, self.client.settings.timeout) if entry.is_mount else None
         try:
             objects.request(self.waiter, functools.partial(self.client.delete, _kv.quoted(entry.path), timeout=timeout))
