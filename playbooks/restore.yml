@@ -10,7 +10,8 @@
 # holdfast_leave_sealed, no keys are needed and all servers stay sealed.
 #
 # OpenBao and Vault act on other systems: after restoring another cluster's snapshot, they revoke its leases and rotate its passwords in the
-# real databases. That needs holdfast_take_over=true, which is safe if that cluster is gone or these servers cannot reach those systems.
+# real databases. That needs holdfast_take_over=true, which is safe if that cluster is gone or these servers can reach neither it nor
+# those systems.
 #
 # Another product's snapshot is converted with holdfast_convert=true, or with the names in holdfast_leave_behind.
 #

@@ -23,6 +23,8 @@ bugfixes:
     policies have more than 1,000 rules.
   - migrate, restore - a conversion keeps the behaviour of a Kubernetes mount without ``issuer``, and of ``token_strictly_bind_ip`` and
     ``token_no_default_policy`` where the old product ignored them. Its JSON report lists these in ``changed_settings``.
+  - restore, raft_snapshot - Vault servers marked themselves as removed if they could reach the running cluster that a snapshot came from.
+    A restore that brings other unseal keys now prevents that. With auto-unseal, stop that cluster first, or the run fails and names the cause.
   - restore - the snapshot's keys are stored as soon as one server has accepted them, also if the run then fails.
   - restore, raft_snapshot - a follower of OpenBao or Vault that misses another cluster's snapshot, and a Vault that hangs after the upload,
     are reported before the timeout. ``restore`` repairs such a follower if it can reach its host.

@@ -88,8 +88,8 @@ options:
     description:
       - On OpenBao and Vault, allow restoring another cluster's snapshot. This cluster then acts as the original one. Within seconds, it
         revokes that cluster's leases and rotates the passwords that it manages, in the real databases and cloud accounts.
-      - Set this only if the original cluster is gone, or if these servers cannot reach those systems. holdfast has no such leases, and
-        does not need this option.
+      - Set this only if the original cluster is gone, or if these servers can reach neither it nor those systems. holdfast has no such
+        leases, and does not need this option.
     type: bool
     default: false
     version_added: 0.2.0

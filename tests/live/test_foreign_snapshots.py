@@ -25,8 +25,8 @@ def keys(bao: Bao, name: str) -> str:
     return str(bao.place / f"{name}.json")
 
 
-def built(bao: Bao, name: str, key: str = "") -> Server:
-    """Build a single-server cluster. If `key` is given, seal it with that transit key on the server `keeper`."""
+def started(bao: Bao, name: str, key: str = "") -> Server:
+    """Start a new server. If `key` is given, seal it with that transit key on the server `keeper`."""
     # Autopilot keeps its default intervals. Vault 2.0.1 can deadlock if a restore stops autopilot just as an interval ends.
     server = bao.servers[name] = Server(bao.place, name, {"performance_multiplier": "1"})
     if key:
@@ -34,9 +34,22 @@ def built(bao: Bao, name: str, key: str = "") -> Server:
         token = json.loads((bao.place / "keeper.json").read_text())["root_token"]
         seal = {"transit": {"address": bao["keeper"].url, "token": token, "key_name": key, "mount_path": "transit/", "tls_ca_cert": bao.ca}}
         path.write_text(json.dumps({**json.loads(path.read_text()), "seal": seal}))
-    server.start()
+    return server.start()
+
+
+def built(bao: Bao, name: str, key: str = "") -> Server:
+    """Build a single-server cluster, with the same seal as `started`."""
+    server = started(bao, name, key)
     run_module(raft_bootstrap.main, {"url": server.url, "shares_file": keys(bao, name), "unseal": True, **ONE})
     return server
+
+
+def transit_server(bao: Bao) -> None:
+    """Build the server that has the transit keys `one` and `two`."""
+    url = built(bao, "keeper").url
+    token = {"X-Vault-Token": json.loads((bao.place / "keeper.json").read_text())["root_token"]}
+    for path, body in (("sys/mounts/transit", {"type": "transit"}), ("transit/keys/one", {}), ("transit/keys/two", {})):
+        requests.post(f"{url}/v1/{path}", json=body, headers=token, timeout=20).raise_for_status()
 
 
 def saved(bao: Bao, name: str) -> str:
@@ -51,10 +64,7 @@ def restore(bao: Bao, name: str, path: str, check: bool = False, **options: t.An
 
 
 def test_harmful_restores_are_refused(bao: Bao) -> None:
-    keeper = built(bao, "keeper")
-    token = {"X-Vault-Token": json.loads((bao.place / "keeper.json").read_text())["root_token"]}
-    for path, body in (("sys/mounts/transit", {"type": "transit"}), ("transit/keys/one", {}), ("transit/keys/two", {})):
-        requests.post(f"{keeper.url}/v1/{path}", json=body, headers=token, timeout=20).raise_for_status()
+    transit_server(bao)
     built(bao, "shares")
     for name, key in (("first", "one"), ("same-key", "one"), ("other-key", "two")):
         built(bao, name, key)

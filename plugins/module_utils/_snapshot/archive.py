@@ -112,6 +112,12 @@ def as_saved(path: str) -> t.Iterator[str]:
         yield _copied(path, stack) or path
 
 
+def temporary_copy(path: str) -> t.IO[bytes]:
+    """Open an empty temporary file for a copy of `path`, in the same directory if that is writable."""
+    place = os.path.dirname(os.path.abspath(path))
+    return tempfile.NamedTemporaryFile(prefix=".snapshot-", dir=place if os.access(place, os.W_OK) else None)
+
+
 def _copied(path: str, stack: contextlib.ExitStack) -> str:
     """Convert a snapshot that was gzipped again, or decompressed, back to the format that servers write.
 
@@ -124,8 +130,7 @@ def _copied(path: str, stack: contextlib.ExitStack) -> str:
                 return ""
             packed.seek(0)
             source = _unwrap_gzip(packed, reading, max(0, layers - 1))[0]
-            place = os.path.dirname(os.path.abspath(path))
-            copy = stack.enter_context(tempfile.NamedTemporaryFile(prefix=".snapshot-", dir=place if os.access(place, os.W_OK) else None))
+            copy = stack.enter_context(temporary_copy(path))
             left = MAX_EXPANSION * (os.path.getsize(path) + CHUNK)
             with contextlib.nullcontext(copy) if layers else gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1) as target:
                 while (block := source.read(CHUNK)) and left > 0:

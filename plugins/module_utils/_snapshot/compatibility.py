@@ -70,8 +70,8 @@ def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> Non
         raise Refused(
             f"{contents.path} is not known to come from the cluster that {url} belongs to. After the restore, this cluster would act as "
             "the original: within seconds it revokes the original's leases and changes its passwords, in the real databases and clouds. "
-            "Nothing was sent. If the original cluster is gone, or these servers cannot reach those systems, set take_over (in the "
-            "playbook: holdfast_take_over=true)"
+            "Nothing was sent. If the original cluster is gone, or these servers can reach neither it nor those systems, set take_over "
+            "(in the playbook: holdfast_take_over=true)"
         )
 
 

@@ -27,6 +27,7 @@ ROOT_KEY = b"core/hsm/barrier-unseal-keys"
 ORIGIN = b"core/cluster/local/info"
 RECOVERY_KEY = b"core/recovery-key"  # The secret that the recovery keys are shares of, encrypted by the seal.
 KEYRING = b"core/keyring"
+LEADER_LOCK = b"core/lock"
 AUDIT_TABLES = (b"core/audit", b"core/local-audit")
 KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY, KEYRING, *AUDIT_TABLES)
 CIPHERTEXT, IV, KEY_INFO, KEY_ID = 1, 2, 5, 3  # Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
@@ -100,6 +101,11 @@ class SnapshotContents:
     def origin(self) -> str:
         """Return a hash that identifies the cluster that the state came from, or "" if it is unknown."""
         return hashlib.sha256(self._values[ORIGIN]).hexdigest() if ORIGIN in self._values else ""
+
+    @property
+    def has_leader_lock(self) -> bool:
+        """Return whether the state names the server that was its cluster's leader."""
+        return LEADER_LOCK in self._names
 
     @property
     def provable(self) -> bool:
@@ -286,6 +292,16 @@ KEYS_ADVICE = (
     "Give the unseal keys of the cluster that the snapshot came from, with shares_file (in the playbook restore: "
     "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey saved."
 )
+
+
+def records(state: t.IO[bytes]) -> t.Iterator[tuple[bytes, bytes]]:
+    """Yield the encoded length and the content of each record in a `state.bin` that is known to be valid."""
+    length = b""
+    while byte := state.read(1):
+        length += byte
+        if head := _varint(length, 0):
+            yield length, state.read(head[0])
+            length = b""
 
 
 def combine(parts: t.Sequence[bytes]) -> bytes:

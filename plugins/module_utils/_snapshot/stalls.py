@@ -33,6 +33,15 @@ def followers_left_behind(nodes: t.Sequence[Node], leader: str) -> RaftError:
     return RaftError(f"the snapshot is restored, but {'. Also, '.join(steps)}", restart=restart, rejoin=rejoin, leader=leader)
 
 
+def removed_by_original(urls: t.Sequence[str]) -> RaftError:
+    """Return the error for Vault servers that have marked themselves as removed during a restore. See leader_lock.py for the cause."""
+    return RaftError(
+        f"Vault has marked {', '.join(urls)} as removed from the cluster, which cannot be undone. That happens if the snapshot's own "
+        "cluster is still running, and these servers can reach its cluster port. Stop that cluster or block the port. Then build this "
+        "cluster again with empty data directories, and repeat the restore"
+    )
+
+
 def silent_leader(url: str, seconds: float) -> RaftError:
     """Return the error for a leader that has accepted a snapshot, and has not responded since."""
     return RaftError(

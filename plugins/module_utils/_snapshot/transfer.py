@@ -40,7 +40,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     shares_in,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, audit, compatibility, losses, stalls
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, audit, compatibility, leader_lock, losses, stalls
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import KEYS_ADVICE, SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state, read_whole
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
@@ -316,8 +316,9 @@ class Restore:
         The normal endpoint is tried first, even with `force`. The seal check is bypassed only if that reveals a snapshot with different
         keys.
         """
+        file = self.file or self.path
         try:
-            self._upload(leader, "snapshot")
+            self._upload(leader, "snapshot", file)
         except ApiError as exc:
             if not exc.says(OTHER_CLUSTER):
                 raise
@@ -326,7 +327,9 @@ class Restore:
             if not self.force or not self.shares:
                 self._refuse_unopened(leader.url, exc)
             self.foreign = True
-            self._upload(leader, "snapshot-force")
+            clears_lock = self.contents.has_leader_lock and self._is_vault(leader.url)
+            with leader_lock.cleared(file) if clears_lock else contextlib.nullcontext(file) as sent:
+                self._upload(leader, "snapshot-force", sent)
 
     def _refuse_unopened(self, url: str, cause: ApiError | None = None) -> None:
         """Raise Refused for a snapshot whose unseal keys differ from the cluster's, unless both `force` and `leave_sealed` are set."""
@@ -395,12 +398,14 @@ class Restore:
     def _allowing_for_size(self, seconds: float) -> float:
         return seconds + os.path.getsize(self.file or self.path) / stalls.BYTES_PER_S
 
+    def _is_vault(self, url: str) -> bool:
+        return any(node.url == url and node.product == VAULT.name for node in self.before)
+
     def _watch(self, leader: Node) -> None:
         """Raise RaftError if a Vault that has accepted the snapshot stays silent. It can deadlock before it restores anything."""
         self.silent_since = (self.silent_since or time.monotonic()) if leader.silent else 0.0
-        is_vault = any(node.url == leader.url and node.product == VAULT.name for node in self.before)
         seconds = time.monotonic() - self.silent_since
-        if is_vault and leader.silent and not self.opened and seconds > self._allowing_for_size(stalls.SILENCE_S):
+        if self._is_vault(leader.url) and leader.silent and not self.opened and seconds > self._allowing_for_size(stalls.SILENCE_S):
             raise stalls.silent_leader(leader.url, seconds)
 
     def _read_and_reopen(self, urls: t.Sequence[str], leader: str) -> list[Node]:
@@ -410,6 +415,8 @@ class Restore:
             if node.url == leader:
                 self._watch(node)
                 self.opened |= self.other_recovery_keys and bool(self.shares) and self._has_other_id(node)
+        if removed := [node.url for node in nodes if node.removed and self._is_vault(node.url)]:
+            raise stalls.removed_by_original(removed)
         if self.foreign and self.shares:
             for_each([node.url for node in nodes if node.reachable and node.sealed], self._open)
         return nodes
@@ -424,9 +431,9 @@ class Restore:
         """Return whether the servers stay sealed after the restore: the snapshot needs other unseal keys, and none were given."""
         return self.foreign and not self.shares and self.contents.seal_type == "shamir"
 
-    def _upload(self, leader: Client, call: str) -> None:
+    def _upload(self, leader: Client, call: str, file: str) -> None:
         try:
-            with open(self.file or self.path, "rb") as stream:
+            with open(file, "rb") as stream:
                 leader.upload(f"{RAFT}/{call}", stream, timeout=max(self.waiter.left(), leader.settings.timeout))
         except OSError as exc:
             raise ArchiveError(f"{self.path} cannot be read: {exc.strerror}") from exc

@@ -282,7 +282,7 @@ SETTINGS = {
     "holdfast_take_over": Setting(
         "bool",
         "On OpenBao and Vault, allow restoring another cluster's snapshot. The servers then revoke its leases and rotate its database "
-        "passwords, so that cluster must be gone or its databases unreachable.",
+        "passwords, so that cluster must be gone, or it and its databases unreachable.",
         "restore",
         "false",
     ),

@@ -302,6 +302,14 @@ def test_a_vault_that_hangs_after_the_upload_is_named(lab, cluster, foreign, pat
     assert "opened" not in caught.value.result
 
 
+def test_a_vault_that_has_removed_itself_is_named(lab, cluster, path, monkeypatch):
+    run(lab.params(cluster, path=str(path)))
+    standby = lab.nodes["n2"].url
+    reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=True, removed=True) if node.url == standby else node)
+    with pytest.raises(ModuleFailed, match=f"^Vault has marked {standby} as removed.*the state before the restore is in"):
+        run(lab.params(cluster, path=str(path), state="restored"))
+
+
 def test_a_restore_that_starts_late_is_waited_for(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
     """The leader still serves requests just after it has accepted the snapshot. That does not mean that it stays unsealed."""
     cluster.restore_delay = 0.7
