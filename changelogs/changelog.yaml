@@ -3,13 +3,14 @@ releases:
   0.1.0:
     changes:
       major_changes:
-      - Playbooks build, grow, shrink, restart, upgrade, seal, unseal, back up, restore and remove clusters,
-        and rotate their certificates.
-      - The modules manage holdfast, OpenBao and Vault clusters, with check mode and diff.
-      - The holdfast server offers KV secrets, policies and tokens through the OpenBao and Vault API.
-        It stores data in Raft, PostgreSQL or files.
-      - Servers can discover their cluster through AWS, Kubernetes, mDNS or DNS.
       - An AWX project provides job templates, surveys and a workflow.
+      - Playbooks build, grow, shrink, restart, upgrade, seal, unseal, back up, restore
+        and remove clusters, and rotate their certificates.
+      - Servers can discover their cluster through AWS, Kubernetes, mDNS or DNS.
+      - The holdfast server offers KV secrets, policies and tokens through the OpenBao
+        and Vault API. It stores data in Raft, PostgreSQL or files.
+      - The modules manage holdfast, OpenBao and Vault clusters, with check mode and
+        diff.
       release_summary: The first release.
     codename: ''
     fragments:
@@ -86,54 +87,60 @@ releases:
   0.2.0:
     changes:
       breaking_changes:
-      - shrink - with ``holdfast_remove``, only the named hosts are removed. Members that are missing
-        from the inventory group are removed only if it is not set.
-      - restore, raft_snapshot - on OpenBao and Vault, restoring another cluster's snapshot requires ``holdfast_take_over=true``
-        (``take_over``), because the restore revokes that cluster's leases.
-      - node - ``unauthenticated_metrics_access`` used to have no effect. It now exposes metrics without
-        a token.
+      - node - ``unauthenticated_metrics_access`` used to have no effect. It now exposes
+        metrics without a token.
+      - restore, raft_snapshot - on OpenBao and Vault, restoring another cluster's
+        snapshot requires ``holdfast_take_over=true`` (``take_over``), because the
+        restore revokes that cluster's leases.
+      - shrink - with ``holdfast_remove``, only the named hosts are removed. Members
+        that are missing from the inventory group are removed only if it is not set.
       bugfixes:
-      - playbooks - match hosts to members by address. A host whose name differed from its ``node_id``
-        could be removed, or restarted without a quorum check.
-      - playbooks - check that every voter receives the Raft log before a restart. A voter that only appeared
-        healthy could cause quorum loss.
-      - playbooks - fix ``snapshot``, ``upgrade``, ``decommission`` and ``restore`` on ansible-core 2.17
-        and 2.18. ``restore`` passed invalid JSON to ``holdfast_shares_command``, which replaced the stored
-        keys.
-      - restore - reject a snapshot that needs a different seal. It used to seal all servers permanently.
-      - seal - seal each of Vault's leaders in turn, not only the first.
-      - node - a full disk, a quota or a lack of file descriptors no longer stops a server. On a full
-        disk, writes get 507 and deletions continue.
-      - node - refuse to start behind a PostgreSQL pooler in transaction mode, which made requests fail
-        at random.
-      - holdfast_node - reject a port, unit or directory that belongs to another program, and reinstall
-        the server if its Python has changed.
+      - awx - the execution environment now has supported versions of Python, ansible-core
+        and the PostgreSQL client.
       - holdfast_node - prevent ``needrestart`` from restarting, and so sealing, servers.
-      - awx - the execution environment now has supported versions of Python, ansible-core and the PostgreSQL
-        client.
+      - holdfast_node - reject a port, unit or directory that belongs to another program,
+        and reinstall the server if its Python has changed.
+      - node - a full disk, a quota or a lack of file descriptors no longer stops
+        a server. On a full disk, writes get 507 and deletions continue.
+      - node - refuse to start behind a PostgreSQL pooler in transaction mode, which
+        made requests fail at random.
+      - playbooks - check that every voter receives the Raft log before a restart.
+        A voter that only appeared healthy could cause quorum loss.
+      - playbooks - fix ``snapshot``, ``upgrade``, ``decommission`` and ``restore``
+        on ansible-core 2.17 and 2.18. ``restore`` passed invalid JSON to ``holdfast_shares_command``,
+        which replaced the stored keys.
+      - playbooks - match hosts to members by address. A host whose name differed
+        from its ``node_id`` could be removed, or restarted without a quorum check.
+      - restore - reject a snapshot that needs a different seal. It used to seal all
+        servers permanently.
+      - seal - seal each of Vault's leaders in turn, not only the first.
       major_changes:
-      - node - add the AppRole and userpass auth methods, user lockout and response wrapping.
-      - node - add auto-unseal with a static key, a transit engine or AWS KMS, and seal migration without
-        an outage. The playbooks configure it with ``holdfast_seal``.
-      - node - add rekey and key rotation, and the ``rekey`` playbook.
-      - node - add the ``file`` audit device. The playbooks configure it with ``holdfast_audit``.
       - node - add Prometheus metrics, with alert rules and a Grafana dashboard.
-      - playbooks - install OpenBao or Vault from a release file (``holdfast_release``), and manage servers
-        that you installed yourself (``holdfast_service``).
+      - node - add auto-unseal with a static key, a transit engine or AWS KMS, and
+        seal migration without an outage. The playbooks configure it with ``holdfast_seal``.
+      - node - add rekey and key rotation, and the ``rekey`` playbook.
+      - node - add the AppRole and userpass auth methods, user lockout and response
+        wrapping.
+      - node - add the ``file`` audit device. The playbooks configure it with ``holdfast_audit``.
+      - playbooks - install OpenBao or Vault from a release file (``holdfast_release``),
+        and manage servers that you installed yourself (``holdfast_service``).
       minor_changes:
-      - node - standbys serve reads themselves, and never return stale data.
-      - node - the command line supports YAML output, proxies and more of the commands and flags of ``bao``.
-      - modules - ``holdfast_api`` sets the address, CA, token and unseal keys once for all tasks.
+      - modules - ``holdfast_api`` sets the address, CA, token and unseal keys once
+        for all tasks.
       - modules - wait and retry when a server responds with 429.
-      - policies - add ``holdfast-metrics`` and ``holdfast-rekey``, and extend ``holdfast-members``. Run
-        the ``policies`` playbook again. To use response wrapping, add the ``sys/wrapping`` rules to the
-        ``default`` policy yourself.
-      release_summary: This release adds auth methods, auto-unseal, key rotation, audit logging and metrics.
-        The playbooks can now install OpenBao and Vault. After you upgrade from 0.1.0, finish the upgrade
-        to enable auth methods, response wrapping, audit devices, auto-unseal and key rotation.
+      - node - standbys serve reads themselves, and never return stale data.
+      - node - the command line supports YAML output, proxies and more of the commands
+        and flags of ``bao``.
+      - policies - add ``holdfast-metrics`` and ``holdfast-rekey``, and extend ``holdfast-members``.
+        Run the ``policies`` playbook again. To use response wrapping, add the ``sys/wrapping``
+        rules to the ``default`` policy yourself.
+      release_summary: This release adds auth methods, auto-unseal, key rotation,
+        audit logging and metrics. The playbooks can now install OpenBao and Vault.
+        After you upgrade from 0.1.0, finish the upgrade to enable auth methods, response
+        wrapping, audit devices, auto-unseal and key rotation.
       security_fixes:
-      - node - TLS clients that did not read their responses could exceed the connection limit and use
-        up all file descriptors.
+      - node - TLS clients that did not read their responses could exceed the connection
+        limit and use up all file descriptors.
     fragments:
     - ansible-core.yml
     - audit.yml
@@ -184,207 +191,247 @@ releases:
   0.3.0:
     changes:
       breaking_changes:
-      - node - once the upgrade is finished, a policy that may write ``auth/token/*`` can create a token
-        role, and with it a token with any policy except ``root``. Writing below ``identity/`` grants
-        policies too. Before you finish, narrow such rules and ``path "*"``, or deny ``auth/token/roles/*``
-        and ``identity/*``.
-      - node - policy rules with an identity template used to be ignored. Once the upgrade is finished,
-        they grant and deny for tokens with an entity, so review them first.
-      - node - once the upgrade is finished, every login has an ``entity_id``. It used to be empty.
-      - node - ``allowed_parameters`` and ``denied_parameters`` read a value as the endpoint does, even
-        before the upgrade is finished. A request that avoided a rule with a list, a comma-separated string
-        or an older name such as ``policies`` gets 403. Some requests that got 403 are now allowed, such
-        as a list whose items are all allowed, or ``3600`` where the rule says ``1h``.
-      - node - writing a policy with an identity template, and a restore that changes the valid unseal
-        or recovery keys, can return 200 with a warning instead of 204.
-      - node - looking up or destroying a secret ID of a deleted AppRole role, or destroying an unknown
-        accessor, returns 404 instead of 400, so that Terraform creates the secret ID again.
-      - node - ``GET sys/mounts/auth/PATH`` returns the auth method's entry instead of 400. ``DELETE``
-        on that path returns 400 instead of reporting success without disabling it.
-      - node - ``ui = true`` used to have no effect, and now serves the web UI at ``/ui/``. Remove the
-        setting if you do not want that.
-      - node - a static seal key that looks like a file path is rejected on uninitialised storage.
-      - status, raft_info - a cluster is no longer healthy if a member gets no log, a disk is full, one
-        of three servers has no vote, versions or clocks differ, or a certificate expires within 14 days.
-        For short-lived certificates, lower ``holdfast_certificate_days``.
-      - status - a server that needs more than 1.5 seconds counts as unreachable. On a slow network, set
-        ``BAO_CLIENT_TIMEOUT``.
-      - status - logs in to the hosts with ``become`` after a problem, and always for OpenBao and Vault.
-        Set ``holdfast_status_hosts=false`` to use only the API, as before.
-      - playbooks - ``status``, ``build``, ``grow``, ``upgrade``, ``rekey`` and ``restore`` fail if the
-        cluster rejects the stored keys. After a rekey, update or remove the key file on every other controller.
-      - build - the next run restarts each OpenBao and Vault server once, to add ``MemorySwapMax=0`` to
-        its unit, and a ``telemetry`` block unless you have your own. If key holders unseal the servers,
-        pause any scheduled ``build`` and run it with them present, or it leaves a server sealed.
-      - playbooks - the keys for old snapshots are saved in ``old-keys`` (``holdfast_old_keys_dir``) instead
-        of next to the snapshots. Add that directory to your backup.
-      - policies - ``holdfast-status`` may read ``holdfast/snapshot``, the snapshot job's record, and
-        ``holdfast-snapshot`` may also change it. If you keep a secret there, move it before you run ``policies``.
-      - playbooks - a new cluster needs at least OpenBao 2.4 or Vault 1.10, and its first ``build`` refuses
-        ``--limit``.
-      - playbooks - a variable that is set but cannot be templated fails the run. It used to be treated
-        as unset.
-      - raft_snapshot - with auto-unseal, reject a snapshot from before a rekey unless its recovery keys
-        are supplied. The restore used to invalidate the stored keys silently.
-      - holdfast_node - installs a logrotate file for the audit logs, unless another logrotate file names
-        them already. It deletes logs only if ``holdfast_node_audit_log_days`` names the number of days
-        to keep. Set that to 0 to install no file.
-      - collection, node - help texts, task names and many messages are reworded in the terms of Vault
-        and OpenBao.
+      - build - the next run restarts each OpenBao and Vault server once, to add ``MemorySwapMax=0``
+        to its unit, and a ``telemetry`` block unless you have your own. If key holders
+        unseal the servers, pause any scheduled ``build`` and run it with them present,
+        or it leaves a server sealed.
+      - collection, node - help texts, task names and many messages are reworded in
+        the terms of Vault and OpenBao.
+      - holdfast_node - installs a logrotate file for the audit logs, unless another
+        logrotate file names them already. It deletes logs only if ``holdfast_node_audit_log_days``
+        names the number of days to keep. Set that to 0 to install no file.
+      - node - ``GET sys/mounts/auth/PATH`` returns the auth method's entry instead
+        of 400. ``DELETE`` on that path returns 400 instead of reporting success without
+        disabling it.
+      - node - ``allowed_parameters`` and ``denied_parameters`` read a value as the
+        endpoint does, even before the upgrade is finished. A request that avoided
+        a rule with a list, a comma-separated string or an older name such as ``policies``
+        gets 403. Some requests that got 403 are now allowed, such as a list whose
+        items are all allowed, or ``3600`` where the rule says ``1h``.
+      - node - ``ui = true`` used to have no effect, and now serves the web UI at
+        ``/ui/``. Remove the setting if you do not want that.
+      - node - a static seal key that looks like a file path is rejected on uninitialised
+        storage.
+      - node - looking up or destroying a secret ID of a deleted AppRole role, or
+        destroying an unknown accessor, returns 404 instead of 400, so that Terraform
+        creates the secret ID again.
+      - node - once the upgrade is finished, a policy that may write ``auth/token/*``
+        can create a token role, and with it a token with any policy except ``root``.
+        Writing below ``identity/`` grants policies too. Before you finish, narrow
+        such rules and ``path "*"``, or deny ``auth/token/roles/*`` and ``identity/*``.
+      - node - once the upgrade is finished, every login has an ``entity_id``. It
+        used to be empty.
+      - node - policy rules with an identity template used to be ignored. Once the
+        upgrade is finished, they grant and deny for tokens with an entity, so review
+        them first.
+      - node - writing a policy with an identity template, and a restore that changes
+        the valid unseal or recovery keys, can return 200 with a warning instead of
+        204.
+      - playbooks - ``status``, ``build``, ``grow``, ``upgrade``, ``rekey`` and ``restore``
+        fail if the cluster rejects the stored keys. After a rekey, update or remove
+        the key file on every other controller.
+      - playbooks - a new cluster needs at least OpenBao 2.4 or Vault 1.10, and its
+        first ``build`` refuses ``--limit``.
+      - playbooks - a variable that is set but cannot be templated fails the run.
+        It used to be treated as unset.
+      - playbooks - the keys for old snapshots are saved in ``old-keys`` (``holdfast_old_keys_dir``)
+        instead of next to the snapshots. Add that directory to your backup.
+      - policies - ``holdfast-status`` may read ``holdfast/snapshot``, the snapshot
+        job's record, and ``holdfast-snapshot`` may also change it. If you keep a
+        secret there, move it before you run ``policies``.
+      - raft_snapshot - with auto-unseal, reject a snapshot from before a rekey unless
+        its recovery keys are supplied. The restore used to invalidate the stored
+        keys silently.
+      - status - a server that needs more than 1.5 seconds counts as unreachable.
+        On a slow network, set ``BAO_CLIENT_TIMEOUT``.
+      - status - logs in to the hosts with ``become`` after a problem, and always
+        for OpenBao and Vault. Set ``holdfast_status_hosts=false`` to use only the
+        API, as before.
+      - status, raft_info - a cluster is no longer healthy if a member gets no log,
+        a disk is full, one of three servers has no vote, versions or clocks differ,
+        or a certificate expires within 14 days. For short-lived certificates, lower
+        ``holdfast_certificate_days``.
       bugfixes:
-      - node - on Python 3.11.2, the version in Debian 12, valid request bodies above about 150 KB with
-        quotes or non-ASCII text are no longer rejected with "failed to decode JSON input".
-      - node - a server whose log is on a full disk now exits with status 0 instead of 120 after a clean
-        shutdown.
-      - node - removing the leader through a standby no longer gets 500 if the new leader needs more than
-        0.1 seconds to remove it.
-      - node - a failing audit device no longer withholds new key shares that are already valid. A cancelled
-        rekey keeps the backup of the valid shares.
-      - node - a login is dropped without hashing the password or issuing a token if its client has disconnected.
-      - node - the configuration accepts ``mode = 0640`` in an audit block, ``2.0`` as an integer, and
-        ``tls_skip_verify`` with an ``http`` address.
-      - node - with PostgreSQL storage, enabling or tuning an auth method takes effect immediately instead
-        of after a restart.
-      - node - a wiped server that joined again under its old ID could elect itself while it was catching
-        up, if that ID had once been the only voter.
-      - raft_snapshot - the restore of another cluster's snapshot unseals servers that start it late,
-        or that seal themselves a second time.
-      - raft_snapshot - refuse to restore a holdfast snapshot into OpenBao or Vault, an OpenBao snapshot
-        into Vault, or a snapshot that cannot be identified.
-      - raft_rekey - the key file keeps its format, owner and other content, and a symbolic link stays
-        a link.
-      - raft_unseal - no longer fails when a seal migration ends just before the keys are submitted to
-        a holdfast server.
-      - raft_peer, raft_gate - a lost host no longer makes a healthy voter look as if it did not receive
-        the Raft log.
-      - raft_info - a sealed OpenBao or Vault server no longer counts towards ``failure_tolerance``.
+      - brief - shows the warnings of modules and the differences of loops, and no
+        longer shows failures that a task ignores.
+      - cluster inventory plugin - members that all report a load balancer as their
+        ``api_addr`` get their own hosts and API addresses. The load balancer also
+        works as ``url`` if it connects to a standby.
+      - holdfast_node - booleans accept every spelling that Ansible accepts, and strings
+        reach the server's configuration unchanged.
+      - holdfast_node - variables of other collections, such as ``node_user`` or ``pki_dir``,
+        no longer cause a failure.
       - modules - OpenBao before 2.6 is no longer mistaken for Vault.
-      - modules - a certificate that lacks ``tls_server_name`` is reported as rejected, and no longer
-        as a server that does not respond.
-      - playbooks - a change to an enabled OpenBao or Vault audit device is rejected before any restart.
-      - playbooks - seal mistakes are rejected before any restart. These are a removed seal, a wrong seal
-        key, a missing setting, a seal that needs a plugin in OpenBao 2.7, and a new seal before an upgrade
-        is finished. A stopped server's seal key is no longer overwritten with a wrong one.
-      - playbooks - ``build`` applies ``holdfast_secret_shares`` and ``holdfast_secret_threshold`` to
-        the recovery keys of a new cluster. It also generates the static seal key when a cluster migrates
-        from another automatic seal.
-      - playbooks - a rollback keeps a static seal key that the restart added. ``build`` restarts a server
-        immediately if auto-unseal has failed and its configuration has changed.
-      - playbooks - OpenBao can migrate from one automatic seal to another. The last server used to stay
-        sealed, waiting for recovery keys.
-      - playbooks - fix three regressions from 0.1.0. Restarts work with that version's ``holdfast-members``
-        policy, each host can have its own ``holdfast_wait_timeout``, and ``make cluster`` installs ``.venv/bin/holdfast``.
-      - shrink - names each removed server that it did not stop, and updates the file of shell variables.
-      - holdfast_node - booleans accept every spelling that Ansible accepts, and strings reach the server's
-        configuration unchanged.
-      - holdfast_node - variables of other collections, such as ``node_user`` or ``pki_dir``, no longer
-        cause a failure.
-      - cluster inventory plugin - members that all report a load balancer as their ``api_addr`` get their
-        own hosts and API addresses. The load balancer also works as ``url`` if it connects to a standby.
-      - brief - shows the warnings of modules and the differences of loops, and no longer shows failures
-        that a task ignores.
+      - modules - a certificate that lacks ``tls_server_name`` is reported as rejected,
+        and no longer as a server that does not respond.
+      - node - a failing audit device no longer withholds new key shares that are
+        already valid. A cancelled rekey keeps the backup of the valid shares.
+      - node - a login is dropped without hashing the password or issuing a token
+        if its client has disconnected.
+      - node - a server whose log is on a full disk now exits with status 0 instead
+        of 120 after a clean shutdown.
+      - node - a wiped server that joined again under its old ID could elect itself
+        while it was catching up, if that ID had once been the only voter.
+      - node - on Python 3.11.2, the version in Debian 12, valid request bodies above
+        about 150 KB with quotes or non-ASCII text are no longer rejected with "failed
+        to decode JSON input".
+      - node - removing the leader through a standby no longer gets 500 if the new
+        leader needs more than 0.1 seconds to remove it.
+      - node - the configuration accepts ``mode = 0640`` in an audit block, ``2.0``
+        as an integer, and ``tls_skip_verify`` with an ``http`` address.
+      - node - with PostgreSQL storage, enabling or tuning an auth method takes effect
+        immediately instead of after a restart.
+      - playbooks - OpenBao can migrate from one automatic seal to another. The last
+        server used to stay sealed, waiting for recovery keys.
+      - playbooks - ``build`` applies ``holdfast_secret_shares`` and ``holdfast_secret_threshold``
+        to the recovery keys of a new cluster. It also generates the static seal key
+        when a cluster migrates from another automatic seal.
+      - playbooks - a change to an enabled OpenBao or Vault audit device is rejected
+        before any restart.
+      - playbooks - a rollback keeps a static seal key that the restart added. ``build``
+        restarts a server immediately if auto-unseal has failed and its configuration
+        has changed.
+      - playbooks - fix three regressions from 0.1.0. Restarts work with that version's
+        ``holdfast-members`` policy, each host can have its own ``holdfast_wait_timeout``,
+        and ``make cluster`` installs ``.venv/bin/holdfast``.
+      - playbooks - seal mistakes are rejected before any restart. These are a removed
+        seal, a wrong seal key, a missing setting, a seal that needs a plugin in OpenBao
+        2.7, and a new seal before an upgrade is finished. A stopped server's seal
+        key is no longer overwritten with a wrong one.
+      - raft_info - a sealed OpenBao or Vault server no longer counts towards ``failure_tolerance``.
+      - raft_peer, raft_gate - a lost host no longer makes a healthy voter look as
+        if it did not receive the Raft log.
+      - raft_rekey - the key file keeps its format, owner and other content, and a
+        symbolic link stays a link.
+      - raft_snapshot - refuse to restore a holdfast snapshot into OpenBao or Vault,
+        an OpenBao snapshot into Vault, or a snapshot that cannot be identified.
+      - raft_snapshot - the restore of another cluster's snapshot unseals servers
+        that start it late, or that seal themselves a second time.
+      - raft_unseal - no longer fails when a seal migration ends just before the keys
+        are submitted to a holdfast server.
+      - shrink - names each removed server that it did not stop, and updates the file
+        of shell variables.
       major_changes:
-      - configure - the new playbook applies ``holdfast_config``, a list of mounts, policies, roles, users
-        and other API objects, with the new module ``api_objects``. ``build`` applies it too, and AWX
-        gets a job template for it.
-      - drill - the new playbook and the module ``raft_drill`` restore the newest snapshot in a sandbox,
-        read every KV secret, and rehearse a pending upgrade. In AWX, the drill runs every night and before
-        the approval in the upgrade workflow.
-      - snapshot_schedule - the new playbook installs a systemd timer that stores snapshots in a directory
-        or at any rclone remote, as set in ``holdfast_snapshot_schedule``. ``build`` installs it too.
-      - recover_quorum - the new playbook recovers a holdfast, OpenBao or Vault cluster from quorum loss,
-        with the data of the survivor that has the most up-to-date log. AWX gets a workflow for it with
-        an approval step.
-      - migrate - the new playbook moves a cluster between Vault, OpenBao and holdfast, compares the result,
-        and goes back on any difference. The old cluster may run holdfast 0.2.0. AWX gets a workflow with
-        an approval step.
-      - status - names the cause of each fault, and prints the commands that repair it. ``raft_info``
-        returns ``findings`` and ``not_checked``.
-      - node - add entities, aliases, groups and identity templates in policies. ``holdfast_config`` can
-        give aliases and members by name.
-      - node - add the auth methods ``jwt``, ``oidc`` and ``kubernetes``, and ``holdfast login -method=oidc``.
-      - node - add a web UI, in which users unseal, sign in, edit and share secrets, and see the cluster's
-        health.
+      - configure - the new playbook applies ``holdfast_config``, a list of mounts,
+        policies, roles, users and other API objects, with the new module ``api_objects``.
+        ``build`` applies it too, and AWX gets a job template for it.
+      - drill - the new playbook and the module ``raft_drill`` restore the newest
+        snapshot in a sandbox, read every KV secret, and rehearse a pending upgrade.
+        In AWX, the drill runs every night and before the approval in the upgrade
+        workflow.
+      - migrate - the new playbook moves a cluster between Vault, OpenBao and holdfast,
+        compares the result, and goes back on any difference. The old cluster may
+        run holdfast 0.2.0. AWX gets a workflow with an approval step.
+      - node - add a web UI, in which users unseal, sign in, edit and share secrets,
+        and see the cluster's health.
+      - node - add entities, aliases, groups and identity templates in policies. ``holdfast_config``
+        can give aliases and members by name.
+      - node - add the auth methods ``jwt``, ``oidc`` and ``kubernetes``, and ``holdfast
+        login -method=oidc``.
+      - recover_quorum - the new playbook recovers a holdfast, OpenBao or Vault cluster
+        from quorum loss, with the data of the survivor that has the most up-to-date
+        log. AWX gets a workflow for it with an approval step.
+      - snapshot_schedule - the new playbook installs a systemd timer that stores
+        snapshots in a directory or at any rclone remote, as set in ``holdfast_snapshot_schedule``.
+        ``build`` installs it too.
+      - status - names the cause of each fault, and prints the commands that repair
+        it. ``raft_info`` returns ``findings`` and ``not_checked``.
       minor_changes:
-      - node - add token roles, moving a mount (``sys/remount``), upgrading a KV mount to version 2, ``sys/leases/revoke-prefix``
-        and ``sys/tools/random``.
-      - node - Terraform and OpenTofu can manage auth methods, roles and users. Set ``vault_version_override``
-        in the provider, as docs/terraform.md describes.
-      - node - ``holdfast operator raft recover`` makes a stopped server the only voter after quorum loss,
-        and keeps its whole log. Former members that return stop serving as soon as they hear from the
-        recovered cluster. Those that run 0.1 or 0.2 must be wiped first.
-      - restore, raft_snapshot - ``holdfast_convert`` and ``holdfast_leave_behind`` (``convert``, ``leave_behind``)
-        restore another product's snapshot. ``holdfast operator raft snapshot convert`` converts a file.
-      - restore - ``holdfast_restore_from`` restores a scheduled snapshot straight from its target, by
-        name, by cluster ID or as ``latest``.
-      - status - reports an overdue scheduled snapshot, and so does the new alert ``HoldfastSnapshotOverdue``.
-      - policies - ``holdfast-status`` may read ``sys/metrics``, ``holdfast-members`` may read ``sys/audit``,
-        and ``holdfast-rekey`` may rotate the root key. Run the ``policies`` playbook again.
-      - node - if the response to the last request of a rekey is lost, you can repeat that request for
-        one day to get the new keys. A sealed server returns them at ``sys/rotate/last-response``.
-      - node - an unsealed server tests its seal every 30 seconds. Failures appear in ``sys/health``,
-        the metric ``vault_seal_unreachable_time`` and the alert ``HoldfastSealFails``. The ``status``
-        playbook reports them, and ``rolling_restart`` refuses to run.
-      - node - ``seal "transit"`` works without a token, over a Unix socket, with ``tls_ca_path`` and
-        with RSA keys. Failed calls to a key service are retried.
-      - node - the audit entry for a login names the user in ``auth``. A failed login has the error ``invalid
-        credentials``.
-      - node, playbooks - requests, snapshots, the cleanup of tokens and playbook runs are faster.
-      - playbooks - ``holdfast_local_dir`` runs a test cluster on the controller, and gives its servers
-        their directories, addresses and supervisor.
-      - playbooks - an unknown ``holdfast_*`` variable causes a warning that suggests the right name.
-        Only a name that is one typing error away from a known one is still refused.
-      - playbooks - the error for a denied request names the source of the token, and the policies that
-        the playbook needs.
-      - playbooks - ``holdfast_tls_server_name`` is the name to expect in the servers' certificates. The
-        inventory plugin has the option ``tls_server_name``.
-      - playbooks - with ``holdfast_rotate_seal_key=true``, ``rekey`` rotates the static seal key that
-        ``build`` generated.
-      - playbooks - ``holdfast_release_checksum`` verifies the release file. Runs list the files to back
-        up, and ``clean`` saves the keys for any snapshots that remain.
+      - brief - shows the running task during long steps, the text of an error only
+        once, and in check mode the tasks that would change something.
+      - collection - an installation from git includes the server's source, and can
+        build a holdfast cluster without further steps.
+      - documentation - the manual has one page per task, and new pages on concepts,
+        troubleshooting, the command line, testing and performance. ``make docs``
+        builds it as a searchable site.
+      - holdfast_node - Vault validates a new configuration before the running server
+        is stopped, as holdfast and OpenBao do.
+      - holdfast_node - ``holdfast_node_hcl`` appends plain HCL to the configuration.
+        Its values stay out of diffs and errors. In ``holdfast_node_settings``, ``listener``,
+        ``plugin``, ``service_registration`` and ``user_lockout`` are written as blocks
+        with labels, and ``plugin_directory`` is created. See docs/openbao.md, which
+        has a complete inventory for OpenBao.
+      - holdfast_node - the new ``state=configured`` installs and configures a server
+        without starting it.
+      - holdfast_node - the option ``rollback`` and the variable ``holdfast_node_rollback``
+        are new names for ``way_back`` and ``holdfast_node_way_back``, which still
+        work.
       - modules - key files and token files can be encrypted with Ansible Vault.
-      - holdfast_node - ``holdfast_node_hcl`` appends plain HCL to the configuration. Its values stay
-        out of diffs and errors. In ``holdfast_node_settings``, ``listener``, ``plugin``, ``service_registration``
-        and ``user_lockout`` are written as blocks with labels, and ``plugin_directory`` is created. See
-        docs/openbao.md, which has a complete inventory for OpenBao.
-      - holdfast_node - Vault validates a new configuration before the running server is stopped, as holdfast
-        and OpenBao do.
-      - holdfast_node - the new ``state=configured`` installs and configures a server without starting
-        it.
-      - holdfast_node - the option ``rollback`` and the variable ``holdfast_node_rollback`` are new names
-        for ``way_back`` and ``holdfast_node_way_back``, which still work.
-      - monitoring - the alert rules and the dashboard also work with OpenBao and Vault. Alerts that only
-        holdfast can raise have the label ``only=holdfast``. For Vault, add ``follow_redirects`` from
-        the example in docs/monitoring.md to the scrape configuration.
-      - brief - shows the running task during long steps, the text of an error only once, and in check
-        mode the tasks that would change something.
-      - collection - an installation from git includes the server's source, and can build a holdfast cluster
-        without further steps.
-      - documentation - the manual has one page per task, and new pages on concepts, troubleshooting,
-        the command line, testing and performance. ``make docs`` builds it as a searchable site.
-      release_summary: This release adds configuration as code, scheduled snapshots, restore drills, recovery
-        from quorum loss, and moves between Vault, OpenBao and holdfast. The server gains identity, single
-        sign-on, token roles and a web UI. Read the porting guide first, because stored policies can gain
-        rights. Then upgrade, finish the upgrade to enable data format 4, and run the playbooks ``policies``
-        and ``rekey``.
+      - monitoring - the alert rules and the dashboard also work with OpenBao and
+        Vault. Alerts that only holdfast can raise have the label ``only=holdfast``.
+        For Vault, add ``follow_redirects`` from the example in docs/monitoring.md
+        to the scrape configuration.
+      - node - Terraform and OpenTofu can manage auth methods, roles and users. Set
+        ``vault_version_override`` in the provider, as docs/terraform.md describes.
+      - node - ``holdfast operator raft recover`` makes a stopped server the only
+        voter after quorum loss, and keeps its whole log. Former members that return
+        stop serving as soon as they hear from the recovered cluster. Those that run
+        0.1 or 0.2 must be wiped first.
+      - node - ``seal "transit"`` works without a token, over a Unix socket, with
+        ``tls_ca_path`` and with RSA keys. Failed calls to a key service are retried.
+      - node - add token roles, moving a mount (``sys/remount``), upgrading a KV mount
+        to version 2, ``sys/leases/revoke-prefix`` and ``sys/tools/random``.
+      - node - an unsealed server tests its seal every 30 seconds. Failures appear
+        in ``sys/health``, the metric ``vault_seal_unreachable_time`` and the alert
+        ``HoldfastSealFails``. The ``status`` playbook reports them, and ``rolling_restart``
+        refuses to run.
+      - node - if the response to the last request of a rekey is lost, you can repeat
+        that request for one day to get the new keys. A sealed server returns them
+        at ``sys/rotate/last-response``.
+      - node - the audit entry for a login names the user in ``auth``. A failed login
+        has the error ``invalid credentials``.
+      - node, playbooks - requests, snapshots, the cleanup of tokens and playbook
+        runs are faster.
+      - playbooks - ``holdfast_local_dir`` runs a test cluster on the controller,
+        and gives its servers their directories, addresses and supervisor.
+      - playbooks - ``holdfast_release_checksum`` verifies the release file. Runs
+        list the files to back up, and ``clean`` saves the keys for any snapshots
+        that remain.
+      - playbooks - ``holdfast_tls_server_name`` is the name to expect in the servers'
+        certificates. The inventory plugin has the option ``tls_server_name``.
+      - playbooks - an unknown ``holdfast_*`` variable causes a warning that suggests
+        the right name. Only a name that is one typing error away from a known one
+        is still refused.
+      - playbooks - the error for a denied request names the source of the token,
+        and the policies that the playbook needs.
+      - playbooks - with ``holdfast_rotate_seal_key=true``, ``rekey`` rotates the
+        static seal key that ``build`` generated.
+      - policies - ``holdfast-status`` may read ``sys/metrics``, ``holdfast-members``
+        may read ``sys/audit``, and ``holdfast-rekey`` may rotate the root key. Run
+        the ``policies`` playbook again.
+      - restore - ``holdfast_restore_from`` restores a scheduled snapshot straight
+        from its target, by name, by cluster ID or as ``latest``.
+      - restore, raft_snapshot - ``holdfast_convert`` and ``holdfast_leave_behind``
+        (``convert``, ``leave_behind``) restore another product's snapshot. ``holdfast
+        operator raft snapshot convert`` converts a file.
+      - status - reports an overdue scheduled snapshot, and so does the new alert
+        ``HoldfastSnapshotOverdue``.
+      release_summary: This release adds configuration as code, scheduled snapshots,
+        restore drills, recovery from quorum loss, and moves between Vault, OpenBao
+        and holdfast. The server gains identity, single sign-on, token roles and a
+        web UI. Read the porting guide first, because stored policies can gain rights.
+        Then upgrade, finish the upgrade to enable data format 4, and run the playbooks
+        ``policies`` and ``rekey``.
       security_fixes:
-      - node - a rekey, a seal migration and a seal key rotation now also replace the data key, and saved
-        snapshots no longer let an old key recover a new one. Run one more rekey to lock out keys that
-        0.2.0 replaced.
-      - node - a token stops working as soon as its parent expires or is revoked, or its auth method is
-        disabled. A rewrapped response is revoked with its mount.
-      - node - another spelling of a value or parameter no longer avoids ``allowed_parameters`` and ``denied_parameters``.
-        See the porting guide.
-      - node - a token with only ``create`` can no longer overwrite an entry in a race, and one with only
-        ``update`` can no longer create one.
-      - node - the audit log hashes credentials of any JSON type, also on paths that do not exist.
-      - modules - with ansible-core 2.22, secrets in an ``auto_join`` expression appeared in the system
-        log and in verbose output. They are masked again, as are tokens, keys and database passwords that
-        a module reads or derives itself.
-      - docs - do not test a restore under ``unshare -n``, as the manual advised. A server there still
-        reaches the host's Unix sockets and audit log, and can revoke leases in a local database. Run
-        the playbook ``drill`` instead.
-      - holdfast_node - removal no longer follows another user's symbolic link in a world-writable directory.
+      - docs - do not test a restore under ``unshare -n``, as the manual advised.
+        A server there still reaches the host's Unix sockets and audit log, and can
+        revoke leases in a local database. Run the playbook ``drill`` instead.
+      - holdfast_node - removal no longer follows another user's symbolic link in
+        a world-writable directory.
+      - modules - with ansible-core 2.22, secrets in an ``auto_join`` expression appeared
+        in the system log and in verbose output. They are masked again, as are tokens,
+        keys and database passwords that a module reads or derives itself.
+      - node - a rekey, a seal migration and a seal key rotation now also replace
+        the data key, and saved snapshots no longer let an old key recover a new one.
+        Run one more rekey to lock out keys that 0.2.0 replaced.
+      - node - a token stops working as soon as its parent expires or is revoked,
+        or its auth method is disabled. A rewrapped response is revoked with its mount.
+      - node - a token with only ``create`` can no longer overwrite an entry in a
+        race, and one with only ``update`` can no longer create one.
+      - node - another spelling of a value or parameter no longer avoids ``allowed_parameters``
+        and ``denied_parameters``. See the porting guide.
+      - node - the audit log hashes credentials of any JSON type, also on paths that
+        do not exist.
     fragments:
     - configure.yml
     - debian-python.yml
@@ -412,8 +459,8 @@ releases:
     - terraform.yml
     - web-ui.yml
     modules:
-    - description: Manage mounts, policies, roles, users and other API objects of holdfast, OpenBao or
-        Vault
+    - description: Manage mounts, policies, roles, users and other API objects of
+        holdfast, OpenBao or Vault
       name: api_objects
       namespace: ''
     - description: Create or remove the test logins of a move to another product
@@ -437,10 +484,12 @@ releases:
     - description: Manage a file on the controller, from a play for other hosts
       name: on_controller
       namespace: ''
-    - description: Read a server's Raft log from its disk, and recover it after quorum loss
+    - description: Read a server's Raft log from its disk, and recover it after quorum
+        loss
       name: raft_data
       namespace: ''
-    - description: Restore a snapshot of holdfast, OpenBao or Vault in a sandbox, and read every secret
+    - description: Restore a snapshot of holdfast, OpenBao or Vault in a sandbox,
+        and read every secret
       name: raft_drill
       namespace: ''
     - description: Read the facts about a server that only its host knows
@@ -452,7 +501,8 @@ releases:
     - description: Fetch a scheduled snapshot from its target to the controller
       name: snapshot_fetch
       namespace: ''
-    - description: Install the systemd timer that stores snapshots of holdfast, OpenBao or Vault
+    - description: Install the systemd timer that stores snapshots of holdfast, OpenBao
+        or Vault
       name: snapshot_job
       namespace: ''
     - description: Create a token that may only save snapshots
@@ -460,7 +510,307 @@ releases:
       namespace: ''
     plugins:
       lookup:
-      - description: Return the variables that holdfast_local_dir implies for the current host
+      - description: Return the variables that holdfast_local_dir implies for the
+          current host
         name: local_defaults
         namespace: null
     release_date: '2026-12-27'
+  0.4.0:
+    changes:
+      breaking_changes:
+      - api_objects - ``resend_write_only`` (``holdfast_config_resend``) skips an
+        entry that would replace a generated key, and a change of such an entry's
+        ``data`` is refused. To replace the key, name the entry in ``resend``.
+      - api_objects - a limit that the server would store or ignore without enforcing
+        it is refused, such as ``max_lease_ttl`` among a mount's ``options``. Move
+        it to the place that the error names.
+      - api_objects - an entry whose values the server renames, completes, masks or
+        normalises no longer counts as changed. Hashes of such values are stored in
+        ``holdfast-config/record``, and that mount is enabled if necessary. ``docs/configure.md``
+        lists the permissions for this.
+      - awx - ``configure.yml`` adds schedules that run ``status`` every hour and
+        renew certificates every week. You can switch them off in AWX.
+      - awx - ``holdfast_allow_ephemeral`` no longer lets a job write new keys of
+        an existing cluster inside its container. If you set it because a mount was
+        not detected, list that directory in ``holdfast_persistent_paths``.
+      - awx - a job refuses a ``holdfast_home`` that belongs to another cluster, or
+        that is empty although the cluster exists. To begin with an empty one, set
+        ``holdfast_adopt_home`` for one job.
+      - awx - a job refuses to apply a secret that a lookup has generated inside its
+        container. Let the lookup write below ``holdfast_home``.
+      - awx - a variable that you delete in git now disappears from AWX, except in
+        the group ``all``. Variables that you entered for groups or hosts in AWX disappear
+        too, so move them to git before you run ``configure.yml``.
+      - awx - jobs get the collection only from the image. Move your entry from ``collections/requirements.yml``
+        to ``execution-environment.yml``, or AWX may install a version that overrides
+        the image's.
+      - awx - jobs with the same ``holdfast_home`` wait for each other, for up to
+        an hour. ``status``, ``seal``, ``unseal``, ``export_config`` and jobs in check
+        mode never wait.
+      - awx - surveys have no defaults, because those overrode the inventory. An unanswered
+        question now takes the inventory's value. Check yours for variables such as
+        ``holdfast_force`` and ``holdfast_remove``, and run ``configure.yml`` again.
+      - build - in an active firewalld or ufw, a new cluster's API port is opened
+        for everyone, and its cluster port for the members. Later runs update these
+        rules. Set ``holdfast_firewall`` to ``false`` to write your own. An existing
+        cluster only gets a warning until you set that variable.
+      - build - while an OpenBao cluster has no leader, a new or changed audit device
+        needs ``holdfast_force=true``, because it cannot be compared with the enabled
+        devices.
+      - build, grow, recover_quorum - the run fails before a server joins if the hosts
+        cannot reach each other's ports, and prints the command that opens the port.
+        ``holdfast_force=true`` turns this into a warning.
+      - build, rolling_restart - a server with a new configuration must become the
+        leader before the last old one restarts. Otherwise the change is rolled back
+        on all servers.
+      - drill - a limit of the host, such as a process that is killed for lack of
+        memory, gives the verdict ``refused`` instead of ``failed``. With a transit
+        or AWS KMS seal it gives ``archive_only``.
+      - drill - a snapshot with the seal ``transit`` or ``awskms`` is restored if
+        its key service works, so its verdict can now be ``failed``.
+      - drill, raft_drill - a drill now fails if a PKI, SSH or transit key is broken,
+        or if a KV version is missing before the time that ``delete_version_after``
+        sets. A rehearsal also fails if a mount no longer serves requests. If only
+        the rehearsal fails, do not upgrade.
+      - holdfast_audit - a file device that names its file with the option ``path``
+        gets its directory, write access in the unit and log rotation too. Under systemd,
+        such servers restart once.
+      - holdfast_node - the role's task is named after what it does, such as ``Restart
+        the server``. Update scripts that match its name.
+      - holdfast_node - with the default ``python3``, an installation keeps its interpreter,
+        and a new one finds or installs a newer Python if necessary. To move an installation
+        to the system's Python, set ``holdfast_node_python`` to ``/usr/bin/python3``.
+      - migrate - each user or role that a conversion leaves out must be accepted
+        in ``holdfast_leave_behind``, as ``PATH:missing``.
+      - migrate, migration_check, migration_proof - a move that used to succeed now
+        stops if the new product drops a setting that is not at its default, such
+        as ``rotation_schedule``, ``jwks_pairs`` or ``alias_metadata``. Change the
+        setting, or add the name from the report to ``holdfast_leave_behind``. ``fields_not_compared``
+        now lists only these accepted names. Finish an interrupted move before you
+        update the collection, or it may go back.
+      - migrate, migration_proof - with holdfast on either side, each transit key
+        must accept the old cluster's ciphertexts, signatures and HMACs, so the token
+        must be allowed to use the keys.
+      - migrate, restore - a conversion needs consent if a setting would allow a login
+        or request that was refused, or refuse one that worked. Add the name from
+        the report, such as ``jwt-issuer``, ``parameter-values`` or ``strict-matching``,
+        to ``holdfast_leave_behind`` or ``--leave-behind``. ``docs/compatibility.md``
+        lists all names.
+      - node - ``null`` in ``member_entity_ids`` or ``member_group_ids`` empties the
+        group, as in OpenBao. Leave the field out to keep the members. An external
+        group with members refuses that field. A group alias ignores ``entity_id``;
+        use ``canonical_id``.
+      - node - a Kubernetes login is refused if the review has an error, names another
+        account than the token, or does not confirm the token's audience.
+      - node - a write of settings with an unknown field gets 200 with a warning instead
+        of 204, unless the field is empty or false. An unknown restriction, such as
+        ``bound_cidrs`` in an AppRole role, gets 400. Such fields never had an effect,
+        so correct or remove them.
+      - node - the ID token of a browser login must have the discovered issuer, whatever
+        ``bound_issuer`` says. Every key in an item of ``jwt_validation_pubkeys``
+        or ``pem_keys`` now counts, so remove those that you do not trust.
+      - playbooks - after a timeout or a server's error, a run logs in to the hosts
+        and quotes the servers' logs. Set ``holdfast_status_hosts=false`` to prevent
+        that.
+      - playbooks, raft_info - a cluster with a Raft leader but no active server is
+        no longer healthy. ``status`` reports a problem. Playbooks that leave a quorum
+        unsealed, such as ``build`` and ``unseal``, wait for an active server, and
+        fail if there is none.
+      - recover_quorum - a survivor whose node ID is not a member in its own log is
+        refused, and so is an ``initialize`` block on another server. Both left a
+        broken cluster.
+      - status - without ``holdfast_certificate_days``, a certificate is a problem
+        only in the last fifth of its lifetime, or in its last 14 days if that is
+        shorter. A healthy cluster gets no lines about backups, and no next command.
+      - upgrade, raft_upgrade - the upgrade stays unfinished if a stored policy would
+        newly let its holders get other policies, such as one for ``auth/token/*``
+        from 0.2.0. Narrow it, or name it in ``holdfast_accept_policies`` (``accept_policies``).
+      bugfixes:
+      - api_objects - the removal of a large mount may take ``wait_timeout``. It used
+        to fail after the ``timeout`` of an ordinary request.
+      - awx - ``configure.yml`` keeps the credentials that you have added to job templates.
+      - brief callback - progress lines reach a pipe at once, and name no skipped
+        task or play.
+      - brief callback - with ansible-core 2.22, a failed loop showed "One or more
+        items failed" instead of its error.
+      - build - a new default of the collection no longer restarts a server that the
+        run cannot unseal.
+      - build, restore - refuse audit devices that would keep OpenBao from electing
+        a leader. ``restore`` can check this only if the available keys decrypt the
+        snapshot.
+      - drill - the sandbox needs no capability, and runs a server program that only
+        its own account may execute.
+      - drill - the temporary server no longer blocks the run by hanging while it
+        stops, or through a deadlock in Vault's autopilot.
+      - migrate - OpenBao and Vault get the snapshot on one server, and the others
+        join after the proof, so no follower is left behind.
+      - migrate - a move no longer fails because of a certificate that Vault 2 has
+        issued, Vault's policy ``control-group``, or a token whose policies have more
+        than 1,000 rules.
+      - migrate - conflicting or lost audit devices, logs that the new servers cannot
+        write, and transit keys that OpenBao reads differently are reported before
+        the old cluster stops.
+      - migrate - the snapshots that the new cluster stored while it was empty no
+        longer make ``latest`` ambiguous.
+      - migrate, restore - a conversion keeps the behaviour of a Kubernetes mount
+        without ``issuer``, and of ``token_strictly_bind_ip`` and ``token_no_default_policy``
+        where the old product ignored them. Its JSON report lists these in ``changed_settings``.
+      - modules - a power failure shortly after a run no longer loses a newly written
+        key, certificate, snapshot, dump or configuration.
+      - node - reads at a standby no longer fail while identities are written, and
+        a standby accepts auth settings as large as the leader does.
+      - node - the web UI shows all of a folder under ``pagination_limit``, and leads
+        from a standby that redirects to the active server.
+      - node - with auto-unseal, a server that was sealed a moment after its initialization
+        unsealed itself again.
+      - playbooks - the controller works without ``os.memfd_create``, and without
+        a home directory of its account.
+      - playbooks - the next steps no longer name the make targets of the local test
+        cluster when your own Makefile runs a playbook.
+      - playbooks - the snapshot job, the drill and ``recover_quorum`` work on hosts
+        with Python 3.8 and 3.9.
+      - recover_quorum - a wiped server with ``retry_join`` may get a new node ID.
+        A log in ``raft_wal`` is no longer called damaged.
+      - recover_quorum, migrate, status - the environment of an unmanaged server's
+        unit overrides its configuration, as it does for the server.
+      - restore - the snapshot's keys are stored as soon as one server has accepted
+        them, also if the run then fails.
+      - restore, raft_snapshot - Vault servers marked themselves as removed if they
+        could reach the running cluster that a snapshot came from. A restore that
+        brings other unseal keys now prevents that. With auto-unseal, stop that cluster
+        first, or the run fails and names the cause.
+      - restore, raft_snapshot - a follower of OpenBao or Vault that misses another
+        cluster's snapshot, and a Vault that hangs after the upload, are reported
+        before the timeout. ``restore`` repairs such a follower if it can reach its
+        host.
+      - snapshot - a file with a time in the future no longer makes ``holdfast_snapshot_keep``
+        delete the new snapshot.
+      - snapshot_schedule - the job works with stores without object versions, with
+        buckets that encrypt with KMS, and after a distribution upgrade has replaced
+        Python. It removes the files of interrupted uploads.
+      - status - the remedy for a cluster that has lost all its data led to a procedure
+        that failed on OpenBao and Vault. It now names "Rebuild a lost cluster" in
+        ``docs/backup-and-restore.md``, which works for all three products.
+      - status, build - verifying the keys no longer counts as a saved snapshot on
+        holdfast 0.2.0, or through a standby.
+      deprecated_features:
+      - filters argv, conflicts, ephemeral, options and survey - these are deprecated,
+        because no playbook uses them. They print a warning, and keep working in every
+        later version. The removal date 9999-12-31 is only a placeholder.
+      - raft_certificate - the module is deprecated in favour of ``holdfast_pki``.
+        It prints a warning, and keeps working in every later version.
+      major_changes:
+      - export_config - the new playbook writes a running cluster's mounts, policies,
+        roles and groups as ``holdfast_config``, without secrets.
+      - migrate - PKI, SSH and transit mounts move to and from holdfast with their
+        keys and revocations. A mount stays behind if the new product would not enforce
+        one of its settings, or if ``holdfast_leave_behind`` still names it.
+      - migrate - the move is first tried on a copy in a sandbox on the first new
+        host, where the package ``bubblewrap`` is installed if necessary. One run
+        with ``--check`` gives all reasons against the move.
+      - node - add the secrets engines ``pki``, ``ssh`` (certificates) and ``transit``,
+        with OpenBao's API. They need data format 5, so finish the upgrade first.
+      - playbooks - ``holdfast_release`` takes a version such as ``openbao 2.6.2``,
+        or a URL. The controller downloads the release and verifies its signature.
+      - recover_secrets - the new playbook copies deleted KV secrets, folders, KV
+        mounts and policies from a snapshot into the running cluster. AWX has the
+        templates ``recover secrets`` and ``compare secrets``.
+      minor_changes:
+      - api_objects - ``resend`` (``holdfast_config_resend_only``) sends named entries
+        again.
+      - api_objects - a 403 names the path and the capability, and the server's warnings
+        are shown for mounts and identities too.
+      - api_objects - entries can declare secrets in mounts with ``cas_required``,
+        audited headers, settings that cannot be read, and objects in namespaces.
+        A policy can name an auth method by its path.
+      - awx - ``configure.yml`` assigns the image ``holdfast_awx_image`` and the credentials
+        ``holdfast_awx_credentials``, and warns about an incomplete setup. ``holdfast_awx_drill=false``
+        removes the nightly drill.
+      - awx - new job templates renew and rotate certificates, write policies, export
+        the configuration and decommission a cluster.
+      - configure - generates a declared PKI root once, and warns if writing a PKI
+        or SSH role resets undeclared fields.
+      - documentation - add pages on supported hosts, load balancers, KV versions
+        and changing a server's address. ``docs/README.md`` lists all pages and modules,
+        and says which modules are internal.
+      - 'holdfast_audit - ``declare: false`` keeps a device that was enabled through
+        the API, as after a move from Vault to OpenBao. The device gets its directory
+        and log rotation, but no block in the configuration.'
+      - holdfast_node - restores SELinux labels, warns of FIPS mode, and refuses to
+        install a version that fapolicyd would not let run.
+      - migrate - going back names the static roles whose passwords the new cluster
+        has changed.
+      - migrate - the report of a conversion counts keys, issuers, certificates, roles
+        and connections. Unknown data can be left behind by name, and Vault's own
+        mount ``agent-registry/`` needs no consent.
+      - node - audited requests and lists of entities are faster. The two audit entries
+        of a KV read are written together, before its response.
+      - node - logins accept signed userinfo, a reviewer token that is not a JWT,
+        key sets of any length and longer JWTs. A refused browser login gives the
+        provider's reason.
+      - node - supports ``allow_slashes_in_identity_templates`` once the upgrade to
+        data format 5 is finished.
+      - node - the command line has ``read -format=raw`` and ``list -detailed``.
+      - node - the web UI lists PKI, SSH and transit mounts, and calls a snapshot
+        old after twice the interval of the schedule.
+      - playbooks - ``HOLDFAST_FORK=0`` in the environment runs the controller's modules
+        in Ansible's usual way.
+      - playbooks - packages are installed with ``apt-get`` or ``dnf`` directly, because
+        Ansible's module does not work on RHEL 8.
+      - playbooks - runs start faster, and a ``build`` that changes nothing sends
+        fewer requests.
+      - policies - a warning names a mount of your own at ``holdfast/``.
+      - renew_certificates - this new playbook renews certificates that expire soon,
+        and changes nothing else.
+      - restore - warns of the revocations, CAs and transit key versions that it undoes,
+        also in check mode.
+      - restore - warns that settings of another product's snapshot can be dropped,
+        and points to ``migrate``.
+      - status - warns of a CA or CRL in a PKI mount that expires soon. Run the playbook
+        ``policies``, so that ``holdfast-status`` may read ``sys/mounts``. Until then,
+        they are listed as not checked.
+      release_summary: The holdfast server gains the PKI, SSH and transit engines.
+        New playbooks recover deleted secrets from a snapshot, export a cluster's
+        configuration and renew certificates. The playbooks also download OpenBao
+        and Vault by version, and open firewalls. Read the porting guide first, especially
+        if you use AWX. After you upgrade, run the playbook ``policies``, and finish
+        the upgrade to enable the new engines.
+      security_fixes:
+      - api_objects - masked text in a path or a diff no longer reveals that a password
+        equals a name.
+      - awx - a path that is exposed to isolated jobs, as the manual advised for ``holdfast_home``,
+        is readable by every job on that node. Use ``holdfast_awx_volume_claim`` or
+        ``holdfast_awx_instance_group``, and move the files there.
+      - migrate - the old hosts' tokens for scheduled snapshots are revoked in the
+        new cluster.
+      - migrate, restore - after a move out of holdfast, a JWT mount with ``oidc_discovery_url``
+        accepted tokens of any issuer. The conversion now sets ``bound_issuer``. Set
+        it yourself in a cluster that you moved with 0.3.0.
+      - node - a deny rule no longer lapses during a change of more than 500 memberships,
+        or after a crash in one.
+      - node - after a write to the ``config`` of a JWT or OIDC mount, keys that the
+        provider has withdrawn are refused at once.
+      - node - an undeclared name for a field can no longer avoid ``allowed_parameters``.
+      - node - revoking the tokens of a userpass user covers every spelling of the
+        name.
+    fragments:
+    - 0.4.0-features.yml
+    - 0.4.0-fixes.yml
+    - 0.4.0-porting.yml
+    - 0.4.0-summary.yml
+    modules:
+    - description: Write the mounts, policies, roles and groups of a cluster into
+        a file
+      name: config_export
+      namespace: ''
+    - description: Internal. Keep a server's rules in firewalld or ufw
+      name: firewall_rules
+      namespace: ''
+    - description: Internal. Test the connections between a cluster's hosts
+      name: port_check
+      namespace: ''
+    - description: Internal. Copy secrets and policies from a snapshot into the running
+        cluster
+      name: secret_recovery
+      namespace: ''
+    release_date: '2026-12-28'
