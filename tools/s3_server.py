@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import time
 import typing as t
@@ -43,6 +44,10 @@ def running(weed: str, home: pathlib.Path, port: int, address: str = "127.0.0.1"
     command += ["-volume.minFreeSpace=0"]
     for offset, service in enumerate(("s3", "master", "volume", "filer")):
         command += [f"-{service}.port={port + offset}", f"-{service}.port.grpc={port + offset + GRPC_OFFSET}"]
+    if bwrap := shutil.which("bwrap"):
+        # SeaweedFS leaves sockets in /tmp that are named after its ports. Servers in different network namespaces would share them.
+        own_tmp = ["--dev-bind", "/", "/", "--tmpfs", "/tmp", "--bind", str(home), str(home), "--ro-bind", weed, weed]
+        command = [bwrap, *own_tmp, "--die-with-parent", *command]
     endpoint = f"http://{address}:{port}"
     with (home / "log").open("wb") as log, subprocess.Popen(command, cwd=home, stdout=log, stderr=log, env={"HOME": str(home)}) as server:
         try:
