@@ -111,7 +111,9 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     so_far = _partial_result([] if module.check_mode else [node.url for node in sealed])
     if faults:
         unsealed = [node for node in unsealed if node.url in (*left, *failed)]
-        raise RaftError(f"not every server could be sealed: {'; '.join(map(str, faults))}. {_manual_seal_advice(unsealed)}", **so_far)
+        text = f"not every server could be sealed: {'; '.join(map(str, faults))}"
+        cause = "A standby that lags behind may not have received a new token yet. " if refused and sealed else ""
+        raise RaftError(f"{text}. {cause}{_manual_seal_advice(unsealed)}", **so_far)
     if unknown:
         raise Unreachable(
             f"{', '.join(node.url for node in unknown)}: not sealed, because the TLS certificate check failed ({unknown[0].error})",

@@ -141,6 +141,15 @@ class Installed:
             time.sleep(0.1)
         raise AssertionError("the cluster is not healthy")
 
+    def catch_up(self) -> None:
+        """Wait until all servers have applied the leader's log. After an outage, the leader retries a server only every ten seconds."""
+        index = self.ask("GET", "sys/leader", host=self.leader()).json()["raft_committed_index"]
+        for _attempt in range(600):
+            if all(self.ask("GET", "sys/leader", host=host).json().get("raft_applied_index", 0) >= index for host in self.hosts):
+                return
+            time.sleep(0.1)
+        raise AssertionError("a server lags behind")
+
     def members(self) -> set[str]:
         """Return the members' node IDs."""
         servers = self.ask("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]

@@ -138,7 +138,10 @@ def test_a_server_failure_stops_a_rolling_restart(cluster: Installed) -> None:
 
 
 def test_seal_and_unseal(cluster: Installed) -> None:
-    assert cluster.play("seal", *limited(cluster, "holdfast-seal")).status == 0
+    token = limited(cluster, "holdfast-seal")
+    cluster.catch_up()  # An OpenBao standby checks the token itself.
+    done = cluster.play("seal", *token)
+    assert done.status == 0, done.text
     done = cluster.play("status")
     assert (done.status, "holdfast.raft.unseal" in done.text) == (2, True), done.text
     assert cluster.play("unseal").status == 0

@@ -256,14 +256,18 @@ def test_check_mode_detects_a_missing_permission(lab: Lab, cluster: FakeCluster,
     assert run_module(main, wish, check=True)["changed"]
 
 
-def test_a_partial_seal_reports_sealed_and_unsealed_servers(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("status", [500, 403])
+def test_a_partial_seal_reports_sealed_and_unsealed_servers(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, status: int
+) -> None:
     cluster.holdfast = True
     for name in ("n2", "n3"):
         answer = lab.nodes[name].answer
-        monkeypatch.setattr(lab.nodes[name], "answer", lambda m, p, t, r, a=answer: (500, ["no"]) if p == "sys/seal" else a(m, p, t, r))
+        monkeypatch.setattr(lab.nodes[name], "answer", lambda m, p, t, r, a=answer: (status, ["no"]) if p == "sys/seal" else a(m, p, t, r))
     with pytest.raises(ModuleFailed, match=r"not every server could be sealed: .*Restart those servers: they come up sealed") as caught:
         run_module(raft_seal.main, lab.params(cluster))
     assert (caught.value.result["changed"], caught.value.result["sealed"]) == (True, [lab.nodes["n1"].url])
+    assert ("may not have received a new token yet" in str(caught.value)) is (status == 403)
 
 
 def test_a_denied_seal_names_the_required_capabilities(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
