@@ -14,7 +14,6 @@ import pathlib
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 import typing as t
 
@@ -109,8 +108,7 @@ def sanity_of_artefact() -> bool:
     tree = PLACE / "tree" / "ansible_collections" / "holdfast" / "raft"
     shutil.rmtree(PLACE / "tree", ignore_errors=True)
     tree.mkdir(parents=True)
-    with tarfile.open(artefact()) as tar:
-        tar.extractall(tree, filter="data")
+    subprocess.run(["tar", "-xzf", artefact(), "-C", tree], check=True)  # tarfile's filters need Python 3.11.4, and Debian 12 has 3.11.2.
     prepare(tree)
     return ansible_test("sanity", tree, "--requirements", "--exclude=node/")
 
