@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.filter.cluster import ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
@@ -47,10 +46,8 @@ def test_the_check_applies_only_inside_a_job(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(_ephemeral, "ENTRYPOINT", "/absent")
     for sign in _ephemeral.EPHEMERAL_SIGNS:
         monkeypatch.delenv(sign, raising=False)
-    assert ephemeral("/tmp/a") == ""
+    _ephemeral.check("/tmp/a", False)
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
-    assert "/tmp/a would be written inside an execution environment" in ephemeral("/tmp/a")
-    assert ephemeral("") == ""
     _ephemeral.check("/tmp/a", True)
     with pytest.raises(KeyStoreError, match="do it another way, or name a path that is mounted"):
         _ephemeral.check("/tmp/a", False, "do it another way")

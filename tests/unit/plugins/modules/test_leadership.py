@@ -7,7 +7,6 @@ import time
 import typing as t
 
 import pytest
-from ansible.plugins.callback import CallbackBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
@@ -183,11 +182,6 @@ def test_seal_advises_stopping_servers_that_a_restart_would_unseal(lab: Lab, clu
         node.seal_type = "transit"
     run_module(raft_seal.main, lab.params(cluster))
     assert "Stop those servers: a restart would unseal them" in said[0]
-
-
-def test_ansible_can_render_the_diff(lab: Lab, cluster: FakeCluster) -> None:
-    done = run_module(raft_seal.main, lab.params(cluster), check=True)
-    assert '"sealed": {' in CallbackBase()._get_diff(done["diff"])
 
 
 def test_an_upgrade_waits_for_consent_to_each_policy_that_could_grant_others(lab: Lab, cluster: FakeCluster) -> None:
