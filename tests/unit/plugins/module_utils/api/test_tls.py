@@ -4,8 +4,8 @@
 from __future__ import annotations
 
 import datetime
+import importlib.util
 import pathlib
-import runpy
 import socket
 import socketserver
 import ssl
@@ -177,4 +177,7 @@ def test_partial_chains_work_before_python_3_10(monkeypatch: pytest.MonkeyPatch)
     """These versions lack the flag's constant, and Enterprise Linux 9 ships one of them."""
     named = api_tls.PARTIAL_CHAIN
     monkeypatch.delattr(ssl, "VERIFY_X509_PARTIAL_CHAIN")
-    assert runpy.run_path(api_tls.__file__)["PARTIAL_CHAIN"] == named
+    spec = importlib.util.spec_from_file_location("older_tls", api_tls.__file__)
+    older = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(older)
+    assert named == older.PARTIAL_CHAIN

@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import conflic
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Start, Systemd
 
-ME = f"{pathlib.Path('/proc/self/comm').read_text().strip()} (PID {os.getpid()})"
+PROGRAM = pathlib.Path("/proc/self/comm").read_text().strip()
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def test_the_process_that_holds_a_port_is_identified(listens: str, wanted: str, 
         stranger.bind((listens, 0))
         stranger.listen()
         address = f"{wanted}:{stranger.getsockname()[1]}"
-        assert neighbours.holder_of(address, 0, "") == (ME if taken else "")
+        assert neighbours.holder_of(address, 0, "") == (f"{PROGRAM} (PID {os.getpid()})" if taken else "")
         assert neighbours.holder_of(address, os.getpid(), "") == "", "it is the node itself"
     assert neighbours.holder_of(address, 0, "") == ""
 
@@ -67,7 +67,7 @@ def test_a_unit_left_by_an_earlier_attempt_is_reported(
     places: InstancePaths, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It may be enabled and waiting for the port."""
-    monkeypatch.setattr(neighbours, "SERVERS", (ME.split()[0],))
+    monkeypatch.setattr(neighbours, "SERVERS", (PROGRAM,))
     with socket.create_server(("127.0.0.1", 0)) as stranger:
         options = {"api_addr": f"127.0.0.1:{stranger.getsockname()[1]}", **dict.fromkeys(("cluster_addr", "listen_address"))}
         options["cluster_listen_address"] = None
