@@ -67,7 +67,7 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
         "ANSIBLE_NOCOLOR": "1",
         "ANSIBLE_PYTHON_INTERPRETER": sys.executable,
         "ANSIBLE_STDOUT_CALLBACK": "holdfast.raft.brief",
-        "HOLDFAST_PROGRESS_SECONDS": "0.3",
+        "HOLDFAST_PROGRESS_SECONDS": "2",  # The callback allows this long for skipping a task.
         "PYTHONUNBUFFERED": "",
     }
     command = [pathlib.Path(sys.executable).parent / "ansible-playbook", "-i", "a,b,c,d", "-c", "local", "--diff", "play.yml"]
