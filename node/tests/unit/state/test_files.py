@@ -19,7 +19,7 @@ from holdfast.state import files
 ITEMS = {f"key/{n}": (bytes([n]) * (n * 7), n + 1) for n in range(40)}
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=60, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(st.dictionaries(st.text(max_size=9), st.tuples(st.binary(max_size=40), st.integers(0, 2**60)), max_size=20))
 def test_round_trip(tmp_path: Path, items: dict[str, tuple[bytes, int]]) -> None:
     path = tmp_path / "s.state"
