@@ -55,7 +55,7 @@ def reached(seen: ClusterView, wanted: t.Mapping[str, str]) -> bool:
     return True
 
 
-@settings(max_examples=600, deadline=None)
+@settings(max_examples=600)
 @given(situations())
 def test_a_plan_reaches_the_goal_and_never_loses_quorum(situation: tuple[ClusterView, dict[str, str]]) -> None:
     seen, wanted = situation
@@ -76,7 +76,7 @@ def test_a_plan_reaches_the_goal_and_never_loses_quorum(situation: tuple[Cluster
     assert plan(seen, wanted) == []
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=300)
 @given(situations())
 def test_replanning_after_an_interruption_gives_the_remaining_steps(situation: tuple[ClusterView, dict[str, str]]) -> None:
     seen, wanted = situation
@@ -90,7 +90,7 @@ def test_replanning_after_an_interruption_gives_the_remaining_steps(situation: t
     assert plan(seen, wanted) == []
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=300)
 @given(situations(), st.data())
 def test_a_failure_in_the_middle_never_makes_a_step_unsafe(situation: tuple[ClusterView, dict[str, str]], data: st.DataObject) -> None:
     """If a server dies between steps, the next step is either refused or preserves the remaining quorum."""

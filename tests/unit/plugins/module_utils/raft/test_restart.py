@@ -97,7 +97,7 @@ def situations(draw: st.DrawFn) -> tuple[ClusterView, dict[str, bool | None], st
     return seen, {i: draw(known) for i in IDS[:count]}, draw(st.sampled_from(IDS[:count]))
 
 
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=500)
 @given(situations())
 def test_an_allowed_restart_never_loses_the_quorum(situation: tuple[ClusterView, dict[str, bool | None], str]) -> None:
     seen, serving, node_id = situation

@@ -134,7 +134,7 @@ def run(world: World, steps: int, taken: list[str] | None = None) -> int:
     return count
 
 
-@settings(max_examples=1500, deadline=None)
+@settings(max_examples=1500)
 @given(MACHINES, st.lists(st.integers(1, 12), max_size=4))
 def test_a_build_interrupted_at_any_step_finishes_on_a_rerun(machines: list[Machine], cuts: list[int]) -> None:
     if all(machine.empty for machine in machines):
@@ -150,7 +150,7 @@ def test_a_build_interrupted_at_any_step_finishes_on_a_rerun(machines: list[Mach
     assert preflight.is_settled(work, world.hosts(), world.sight())
 
 
-@settings(max_examples=1500, deadline=None)
+@settings(max_examples=1500)
 @given(MACHINES, st.sets(st.integers(0, 6), min_size=1), st.lists(st.integers(1, 12), max_size=4))
 def test_a_build_without_the_lost_hosts_never_loses_the_quorum(machines: list[Machine], lost: set[int], cuts: list[int]) -> None:
     """Such a build may be refused. A refusal before the first step changes nothing."""
