@@ -170,9 +170,9 @@ class Connection:
             await self.writer.drain()
             await asyncio.sleep(0.002)
 
-    async def answer(self, head_only: bool = False) -> Received:
-        """Read the next response."""
-        head = await asyncio.wait_for(self.reader.readuntil(b"\r\n\r\n"), 5)
+    async def answer(self, head_only: bool = False, seconds: float = 5) -> Received:
+        """Read the next response, which must begin within `seconds`."""
+        head = await asyncio.wait_for(self.reader.readuntil(b"\r\n\r\n"), seconds)
         line, *rest = head.decode("latin-1").split("\r\n")
         headers = {name.lower(): value for name, _, value in (item.partition(": ") for item in rest if item)}
         body, status = b"", int(line.split()[1])

@@ -73,7 +73,7 @@ async def test_nothing_is_read_while_the_token_is_looked_up(running: Any, connec
     running.context.bodies.give(BODIES_LIMIT - _MIB)
     release.set()
     connection.writer.write(b"x" * 12 + b'"}')
-    assert (await connection.answer()).status == 200
+    assert (await connection.answer(seconds=60)).status == 200  # The server first receives and parses 20 MiB.
     assert len(running.core.requests[0].data["a"]) == 20 * _MIB - 8
 
 

@@ -36,6 +36,7 @@ class Other(ThreadingHTTPServer):
         self.version = 1
         self.refusal: tuple[int, str] | None = None
         self.failures: list[int] = []  # statuses for the next requests; 0 closes the connection
+        self.only_token = ""  # if set, any other token is refused
         self.rsa = False
         self.ttl = 3600
         self.asked: list[tuple[str, str | None]] = []
@@ -60,6 +61,8 @@ class Handler(BaseHTTPRequestHandler):
     def answer(self, body: dict[str, str]) -> tuple[int, Any]:
         if self.server.refusal is not None:
             return self.server.refusal[0], {"errors": [self.server.refusal[1]]}
+        if self.server.only_token and self.headers["X-Vault-Token"] != self.server.only_token:
+            return 403, {"errors": ["permission denied"]}
         if self.path == "/v1/auth/token/renew-self":
             return 200, {"auth": {"renewable": True, "lease_duration": self.server.ttl}}
         bound = body.get("associated_data", "")
@@ -152,14 +155,13 @@ async def test_the_token_is_renewed_and_may_be_replaced(
     caplog.set_level(logging.WARNING)
     file = tmp_path / "token"
     file.write_text("s.old\n")
-    other.refusal = (403, "permission denied")
+    other.only_token = "s.new"
     found = settings(address=other.address, token=f"file://{file}")
     assert found.secret_files == (file,)
     seal = await found.open()
     while "the token of the seal was not renewed; retrying" not in caplog.text:
         with pytest.raises(SealUnavailable):
             await seal.wrap(b"x")
-    other.refusal = None
     file.write_text("s.new")
     while ("/v1/auth/token/renew-self", "s.new") not in other.asked:
         await seal.wrap(b"x")

@@ -6,12 +6,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ssl
+from collections.abc import Callable
 
 import pytest
 
 from holdfast.cluster.ca import ClusterCa
 from holdfast.cluster.rotation import fingerprint, missing
 from holdfast.consensus.transport import transport
+from holdfast.consensus.transport.connection import Connection
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import CertificateFingerprints
 
@@ -42,7 +44,8 @@ async def test_a_certificate_from_the_old_ca_is_rejected(
     group: Group, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(transport, "_RENEWAL_DELAY_S", 0.5)
-    monkeypatch.setattr(transport, "REQUEST_TIMEOUT", 1.0)
+    # The three servers share one thread, so a read also waits for all their TLS handshakes.
+    monkeypatch.setattr("holdfast.consensus.replica.replica._FOLLOWER_READ_TIMEOUT_S", 15.0)
     one = await group.first()
     two, three = await group.join("n2", one), await group.join("n3", one)
     storages, old, new = [one, two, three], group.ca, ClusterCa.generate("cl")
@@ -55,17 +58,23 @@ async def test_a_certificate_from_the_old_ca_is_rejected(
     term = one.high_availability.term
     await rotate(storages, old, new)
 
-    def replaced() -> bool:
-        now = [many for replica in replicas for many in replica.transport._connections.values()]
-        return len(now) == 6 and not before & {connection for many in now for connection in many}
+    def links() -> list[set[Connection]]:
+        return [set(many) for replica in replicas for many in replica.transport._connections.values()]
 
-    reads = 0
-    while not replaced():  # requests and Raft go on meanwhile
-        await two.high_availability.standby_read_barrier()
-        await one.transaction({}, {"k": str(reads).encode()})
-        reads += 1
-        await asyncio.sleep(0.01)
-    assert reads > 10
+    async def read_and_write_until(condition: Callable[[], bool]) -> None:
+        reads = 0
+        async with asyncio.timeout(60):
+            while reads <= 10 or not condition():
+                await two.high_availability.standby_read_barrier()
+                await one.transaction({}, {"k": str(reads).encode()})
+                reads += 1
+                await asyncio.sleep(0.01)
+
+    await read_and_write_until(lambda: all(link - before for link in links()))
+    for connection in before & set().union(*links()):  # Skip the time that is left for their last requests.
+        assert connection.until is not None
+        connection.until -= transport.REQUEST_TIMEOUT
+    await read_and_write_until(lambda: len(links()) == 6 and not any(link & before for link in links()))
     assert one.high_availability.term == term
 
     host, _, port = one.membership.cluster_addr.rpartition(":")

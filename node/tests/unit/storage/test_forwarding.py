@@ -154,6 +154,9 @@ async def test_the_deadline_ends_both_sides(pair: Pair) -> None:
 
         return b"", pieces()
 
+    # A request without a body uses the pool. Open its connection first, or the deadline includes a TLS handshake.
+    leader.high_availability.on_forward(echo)
+    await whole(await two.high_availability.forward(b"", BufferedBody(), 10.0))
     leader.high_availability.on_forward(slow)
     _, answer = await two.high_availability.forward(b"", BufferedBody(), 0.3)
     assert await anext(answer) == b"first"
