@@ -71,7 +71,9 @@ async def test_a_certificate_from_the_old_ca_is_rejected(
                 await asyncio.sleep(0.01)
 
     await read_and_write_until(lambda: all(link - before for link in links()))
-    for connection in before & set().union(*links()):  # Skip the time that is left for their last requests.
+    remaining = before & {connection for link in links() for connection in link}
+    assert remaining
+    for connection in remaining:  # Skip the time that is left for their last requests.
         assert connection.until is not None
         connection.until -= transport.REQUEST_TIMEOUT
     await read_and_write_until(lambda: len(links()) == 6 and not any(link & before for link in links()))
