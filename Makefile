@@ -194,7 +194,7 @@ quick: venv ## Lint the files that differ from origin/main and run the fast unit
 	  changed '*.py' | xargs -r ruff check; \
 	  changed '*.py' ':!node' | xargs -r ruff format --check; \
 	  changed '*.yml' | xargs -r yamllint -s; \
-	  changed 'playbooks/*.yml' 'roles/*.yml' | xargs -r ansible-lint --offline; \
+	  changed 'playbooks/*.yml' 'roles/*.yml' 'examples/*.yml' | xargs -r ansible-lint --offline; \
 	  if [ -n "$$(changed 'plugins/*.py')" ]; then ($(TYPES)); fi; \
 	  cd node; changed 'src/*.py' | sed 's|^node/||' | xargs -r mypy
 	cd node && $(PYTEST) $(FAST_NODE_TESTS) tests/unit

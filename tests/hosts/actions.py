@@ -109,6 +109,10 @@ class Actions:
         """Switch to the named controller. A new controller has no files, not even the keys or the CA."""
         self._lab.controller = name
 
+    def example(self, name: str) -> None:
+        """Copy a repository from examples/. Later plays use its configuration, inventory and playbook files."""
+        self._lab.copy_example(name)
+
     def shell(self, command: str, host: str = "", prints: str = "") -> None:
         """Run a command as root on one host or on `all`. By default, run it in the administrator's home directory on the controller."""
         if not host:
@@ -183,7 +187,7 @@ class Actions:
         unused: bool = False,
         job: jobs.Job | None = None,
     ) -> None:
-        """Run one of the collection's playbooks, or a file in tests/hosts/playbooks if the name ends in `.yml`.
+        """Run one of the collection's playbooks, or a file of the example or of tests/hosts/playbooks if the name ends in `.yml`.
 
         - `changed`: the number of changes that it must report
         - `fails`: a regular expression; the playbook must fail with matching output
@@ -219,9 +223,9 @@ class Actions:
         if away not in (None, len(most)):
             raise Unexpected(f"{', '.join(sorted(most)) or 'no server'} were away at one time")
         span, snapshot = Span(play.began, play.ended), pathlib.Path(variables.get("holdfast_snapshot_file", "")).name
-        if playbook in ("snapshot", "upgrade"):
+        if playbook in ("snapshot", "snapshot.yml", "upgrade"):
             self._saved[snapshot] = span
-        elif playbook == "restore" and not fails:
+        elif playbook in ("restore", "restore.yml") and not fails:
             self._origin = (self._saved[variables.get("holdfast_restore_from", snapshot)], span)
         elif playbook == "migrate" and not fails:
             self._origin = (self._saved["old"], span)

@@ -16,6 +16,7 @@ import typing as t
 import yaml
 
 from . import jobs
+from .example import Example
 from .images import ADMIN
 from .machine import BRIDGE, Machine, call
 from .packages import ROOT, THEIRS, THIS, Packages
@@ -58,6 +59,7 @@ class Lab:
         self.former: dict[str, t.Any] = {}  # The inventory group of the cluster that a migration leaves.
         self.controller = "first"
         self.release = THIS  # The server release that plays install.
+        self._example: Example | None = None
         self._built = 0
         self._key = place / "id_ed25519"
         call("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(self._key))
@@ -84,6 +86,11 @@ class Lab:
         self.former = {**inventory["children"][self.service], "vars": inventory["vars"]}
         self.cluster, self.members = cluster, []
 
+    def copy_example(self, name: str) -> None:
+        """Copy an example from the installed collection into the administrator's home, and use it from now on."""
+        collection = self.packages.collections / "ansible_collections" / "holdfast" / "raft"
+        self._example = Example(collection / "examples" / name, self.home)
+
     def reboot(self, names: list[str]) -> None:
         """Reboot the machines simultaneously, and wait until all accept SSH logins."""
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -99,21 +106,24 @@ class Lab:
         return path
 
     @property
+    def _holdfast_home(self) -> pathlib.Path:
+        return self._example.holdfast_home if self._example else self.home / ".holdfast" / self.cluster
+
+    @property
     def keys(self) -> pathlib.Path:
         """Return the path of this controller's file for the unseal keys and root token, which may not exist."""
-        return self.home / "init.json" if self.service != OURS else self.home / ".holdfast" / self.cluster / "secrets" / "init.json"
+        return self.home / "init.json" if self.service != OURS else self._holdfast_home / "secrets" / "init.json"
 
     @property
     def ca(self) -> pathlib.Path:
-        return self.home / "ca.pem" if self.service != OURS else self.home / ".holdfast" / self.cluster / "pki" / "ca.pem"
+        return self.home / "ca.pem" if self.service != OURS else self._holdfast_home / "pki" / "ca.pem"
 
     def url(self, name: str) -> str:
         return f"https://{self.machines[name].address}:8200"
 
     def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False, check: bool = False) -> Play:
-        """Run a playbook of the installed collection, or a file in playbooks/, as an administrator would, and wait for it."""
-        named = str(FILES / playbook) if playbook.endswith(".yml") else f"holdfast.raft.{playbook}"
-        command = [str(PROGRAMS / "ansible-playbook"), "-i", self._inventory(), named, "-e", json.dumps(variables), *["--check"] * check]
+        """Run a playbook of the installed collection, or a playbook file, as an administrator would, and wait for it."""
+        command = [str(PROGRAMS / "ansible-playbook"), *self._arguments(playbook), "-e", json.dumps(variables), *["--check"] * check]
         began = time.monotonic()
         done = subprocess.run(
             command,
@@ -129,6 +139,16 @@ class Lab:
             raise PlayFailed(f"{playbook} ended with {done.returncode}:\n{done.stdout[-12000:]}")
         changed = sum(int(count) for _host, count in RECAP.findall(done.stdout))
         return Play(began, time.monotonic(), changed, done.stdout)
+
+    def _arguments(self, playbook: str) -> list[str]:
+        """Write the current inventory, and return the arguments that select it and the playbook."""
+        directory = self.home if self._example else FILES
+        name = str(directory / playbook) if playbook.endswith(".yml") else f"holdfast.raft.{playbook}"
+        if not self._example:
+            return ["-i", self._inventory(), name]
+        inventory = self._hosts()["all"]
+        self._example.update_inventory(inventory["children"], inventory["vars"])
+        return [name]  # The example's ansible.cfg names its inventory.
 
     def job(self, job: jobs.Job, answers: dict[str, t.Any], fails: bool = False) -> Play:
         """Run a job template as AWX would, and wait for it. Its events must contain none of the cluster's keys."""
@@ -205,7 +225,7 @@ class Lab:
             "HOME": str(self.home),
             "ANSIBLE_HOME": str(self.home / ".ansible"),
             "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections_of(self.release)),
-            "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # This file does not exist. Naming it hides this machine's configuration.
+            "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # Only examples have it. Naming it hides this machine's configuration.
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_DIFF_ALWAYS": "true",

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.slow
 
 PROGRAMS = pathlib.Path(sys.executable).parent
 README = (ROOT / "README.md").read_text()
+PAGE = (ROOT / "docs" / "installation.md").read_text()
 
 
 def run(place: pathlib.Path, *command: object, **variables: str) -> str:
@@ -86,7 +87,7 @@ def test_a_collection_installed_from_git_builds_a_cluster(repository: pathlib.Pa
 
     project = tmp_path / "project"
     project.mkdir()
-    requirements = README.partition("```yaml\n# requirements.yml\n")[2].partition("```")[0]
+    requirements = PAGE.partition("```yaml\n# requirements.yml\n")[2].partition("```")[0]
     (project / "requirements.yml").write_text(requirements.replace("URL", repository.as_uri()))
     run(project, PROGRAMS / "ansible-galaxy", "collection", "install", "-r", "requirements.yml")
     assert installed_files(project) == installed_files(tmp_path)
@@ -111,7 +112,7 @@ def test_a_collection_installed_from_the_artefact_builds_a_cluster(repository: p
 
 def test_pip_installs_the_server_from_git(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
     address = "git+URL#subdirectory=node"
-    assert f'pip install "{address}"' in README
+    assert f'pip install "{address}"' in PAGE
     run(tmp_path, sys.executable, "-m", "venv", "venv")
     run(tmp_path, "venv/bin/pip", "install", "--quiet", "--no-compile", address.replace("URL", repository.as_uri()))
     (tmp_path / "server.hcl").write_text('storage "inmem" {}\nlistener "tcp" { tls_disable = true }\napi_addr = "http://127.0.0.1:1"\n')

@@ -14,7 +14,20 @@ from ansible_collections.holdfast.raft.tests.unit.conftest import program
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LINK = re.compile(r"\]\((?!https?://|#)([^)#]+)")
-BELONGS = {"plugins", "roles", "playbooks", "meta", "monitoring", "docs", "inventories", "awx", "changelogs", "LICENSES", "node"}
+BELONGS = {
+    "plugins",
+    "roles",
+    "playbooks",
+    "meta",
+    "monitoring",
+    "docs",
+    "inventories",
+    "awx",
+    "examples",
+    "changelogs",
+    "LICENSES",
+    "node",
+}
 
 
 @pytest.fixture(scope="module")

@@ -27,8 +27,10 @@ def commands(page: pathlib.Path) -> t.Iterator[list[str]]:
 def test_documented_commands_use_existing_playbooks_and_valid_variables(page: pathlib.Path) -> None:
     for command in commands(page):
         playbook = next((word for word in command if word.startswith("holdfast.raft.")), "")
-        if not playbook:  # The playbook is a file next to the page.
-            assert any((page.parent / word).exists() for word in command if word.endswith(".yml")), command
+        if not playbook:  # The playbook is a file next to the page, or in the page's example.
+            example = ROOT / "examples" / page.stem
+            directory = example if example.is_dir() else page.parent
+            assert any((directory / word).exists() for word in command if word.endswith(".yml")), command
             continue
         assert (ROOT / "playbooks" / f"{playbook.removeprefix('holdfast.raft.')}.yml").exists(), command
         given = dict(word.split("=", 1) for option, word in zip(command, command[1:]) if option == "-e" and word[0] != "@")
@@ -40,8 +42,8 @@ def test_documented_commands_are_found() -> None:
     assert sum(len(list(commands(page))) for page in PAGES) > 20
 
 
-def test_every_playbook_is_in_the_readme() -> None:
-    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "README.md").read_text()))
+def test_every_playbook_is_in_the_table_of_playbooks() -> None:
+    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs" / "playbooks.md").read_text()))
     assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []
 
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import ast
 import pathlib
 import re
+import textwrap
 
 import pytest
 
@@ -75,3 +76,14 @@ def test_the_page_on_openbao_shows_the_example_inventory() -> None:
     """A playbook test runs that file."""
     inventory = (ROOT / "inventories" / "openbao.yml").read_text(encoding="utf-8").partition("---\n")[2]
     assert f"```yaml\n{inventory}```" in (ROOT / "docs" / "openbao.md").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("example", ["own-playbook", "own-repository"])
+def test_the_page_of_an_example_quotes_its_files(example: str) -> None:
+    """Compare with the files, because the host scenarios run those."""
+    sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "examples" / example).rglob("*.yml"))
+    page = (ROOT / "docs" / f"{example}.md").read_text(encoding="utf-8")
+    blocks = re.findall(r"(?ms)^```yaml\n(.*?)^```", page)
+    assert blocks
+    for block in blocks:
+        assert block in sources or textwrap.indent(block, "  ") in sources

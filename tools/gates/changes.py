@@ -21,8 +21,8 @@ UNIT_TESTS = r"plugins/|playbooks/|roles/|meta/|tests/conftest\.py|tests/unit/(p
 COVERS = {
     "licences": r".",
     "ee": r"awx/|meta/|galaxy\.yml|tools/release/",
-    "importer": rf"{COLLECTION}|README\.md|changelogs/|tools/release/",
-    "site": r"plugins/|roles/|meta/|docs/|.*\.md$|tools/generate/",
+    "importer": rf"{COLLECTION}|README\.md|changelogs/|examples/|tools/release/",
+    "site": r"plugins/|roles/|meta/|docs/|examples/|.*\.md$|tools/generate/",
     "sanity": r"(?!node/|bench/)",
     "ui": rf"{SERVER}|{TEST_SUPPORT}|node/tests/browser/|tests/clients/",
     "terraform": rf"{SERVER}|{TEST_SUPPORT}|tests/clients/|docs/terraform\.md",
@@ -36,7 +36,7 @@ COVERS = {
     "plays": PLAYBOOK_TESTS,
     "live": PLAYBOOK_TESTS,
     "sequences": CLUSTERS,
-    "hosts": rf"{CLUSTERS}|awx/|extensions/|tests/hosts/(?!scenarios/)",
+    "hosts": rf"{CLUSTERS}|awx/|examples/|extensions/|tests/hosts/(?!scenarios/)",
     "kubernetes": r"node/(src/holdfast|tests/unit)/discovery/",
     "sim": SERVER_TESTS,
     "mutants": SERVER_TESTS,
@@ -44,7 +44,8 @@ COVERS = {
     "attack": SERVER_TESTS,
 }
 # A file that these rules do not know, such as one in requirements/, can affect every part.
-KNOWN = rf"{COLLECTION}|(node|tests|tools|docs|bench|awx|monitoring|extensions|changelogs|LICENSES|\.ci)/|\.|.*\.(md|toml)$|Makefile"
+KNOWN_FOLDERS = r"node|tests|tools|docs|bench|awx|examples|monitoring|extensions|changelogs|LICENSES|\.ci"
+KNOWN = rf"{COLLECTION}|({KNOWN_FOLDERS})/|\.|.*\.(md|toml)$|Makefile"
 # The files that serve only one feature. A test or scenario covers them only if its text mentions that feature.
 FEATURES = {
     r"(plugins|playbooks)/.*drill": r"drill|migrate|recover.secrets",  # They use the same sandbox.
@@ -53,6 +54,7 @@ FEATURES = {
     r"(plugins|playbooks)/.*recover_quorum|plugins/plugin_utils/_plan/recovery": r"recover_quorum|diagnosis|broken_clusters",
     r"playbooks/rekey\.yml|plugins/plugin_utils/_steps/rekey": r"rekey",
     r"awx/": r"awx",
+    r"examples/": r"example:",
     r"monitoring/": r"monitoring",
     r"extensions/": r"molecule",
 }

@@ -52,7 +52,11 @@ HEADER = '{% set theme_documentation_home_url = pathto(root_doc) %}{% include "!
 NAVIGATION = {
     "Start": [
         "docs/README",
+        "docs/local-cluster",
+        "docs/installation",
         "docs/first-cluster",
+        "docs/own-repository",
+        "docs/own-playbook",
         "docs/releases",
         "docs/openbao",
         "docs/existing-cluster",
@@ -148,7 +152,7 @@ def add_toctree(page: pathlib.Path, option: str, entries: list[str]) -> None:
 
 def copy_sources(source: pathlib.Path) -> None:
     """Copy the pages and the files that they link to, and add the Sphinx configuration and the navigation."""
-    patterns = ["*.md", "docs/images/*", "inventories/example.yml", "inventories/openbao.yml", "monitoring/*"]
+    patterns = ["*.md", "docs/images/*", "examples/*", "inventories/example.yml", "inventories/openbao.yml", "monitoring/*"]
     names = subprocess.run(["git", "ls-files", *patterns], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
     for name in names:
         (source / name).parent.mkdir(parents=True, exist_ok=True)

@@ -1,0 +1,6 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Replace URL with the clone address of the collection.
+collections:
+  - name: git+URL
+    type: git
