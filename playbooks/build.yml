@@ -57,6 +57,7 @@
     - name: Install, configure and start the node
       ansible.builtin.import_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         # Only servers that serve no clients restart here. The others restart one at a time, below.

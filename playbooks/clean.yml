@@ -49,6 +49,7 @@
     - name: Remove the node
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: absent

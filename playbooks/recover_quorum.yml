@@ -42,6 +42,7 @@
     - name: Inspect the managed hosts
       ansible.builtin.import_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: planned
@@ -96,6 +97,7 @@
     - name: Install and configure the managed servers
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: configured
@@ -139,6 +141,7 @@
     - name: Start the managed servers
       ansible.builtin.import_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_restart: false

@@ -23,6 +23,7 @@
     - name: Load the certificate
       ansible.builtin.import_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: renewed

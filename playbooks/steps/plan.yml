@@ -24,6 +24,7 @@
     - name: Inspect the hosts
       ansible.builtin.import_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: planned

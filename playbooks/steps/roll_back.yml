@@ -13,6 +13,7 @@
     - name: Restart the server with its previous configuration
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: previous

@@ -15,6 +15,7 @@
     - name: Reinstall the server if necessary
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       when: _holdfast_node_seen.storage | default('') | length > 0
 

@@ -6,6 +6,7 @@
     - name: Restart the node
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: restarted
@@ -21,6 +22,7 @@
     - name: Roll back to the previous configuration and version
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node
+        tasks_from: server
         rolespec_validate: false
       vars:
         holdfast_node_state: previous

@@ -19,6 +19,7 @@ import typing as t
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
+from ansible_collections.holdfast.raft.plugins.module_utils._address import url
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import PYTHON_PACKAGE
@@ -26,6 +27,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import certific
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _forecast
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, is_controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
@@ -73,11 +75,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
-        # The role is used without the playbooks.
-        if self._task._role is not None and options["state"] == "present" and "holdfast_plan" not in task_vars:
+        if self._task._role is not None and _forecast.is_users_play(task_vars):
             for warning in ignored_variable_warnings(task_vars):
                 self._display.warning(warning)
-            check_templates(self._templar, task_vars["inventory_hostname"], task_vars, used_by("build"))
+            if options["state"] == "present" and "holdfast_plan" not in task_vars:
+                check_templates(self._templar, task_vars["inventory_hostname"], task_vars, used_by("build"))
         arguments = {name: value for name, value in self._task.args.items() if name not in CONTROLLER_OPTIONS}
         if options["state"] in ("absent", "previous"):
             return self._call(arguments, task_vars)
@@ -124,7 +126,20 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         plan = task_vars.get("holdfast_plan") or {}
         if done.get("lacks_rclone") and plan.get("schedule") == "present" and plan.get("playbook") in SCHEDULING:
             check_offered(self, "rclone")
+        self._announce(options, done, task_vars)
         return {**done, "digest": digest, "processor": processor}
+
+    def _announce(self, options: Values, result: Values, task_vars: Values) -> None:
+        """Warn of a change that waits for a restart. In check mode, record a start for the later tasks."""
+        if result.get("restart") and _forecast.is_users_play(task_vars):
+            self._display.warning(
+                f"{task_vars['inventory_hostname']} keeps its old configuration and version until the role restarts "
+                "it. --diff shows the change. To apply it, run the role with holdfast_node_restart=true on one "
+                "server at a time, and unseal each"
+            )
+        if self._task.check_mode and "start" in result.get("done", ()):
+            address = url(options["api_addr"])
+            _forecast.record({"started": [address], "empty": [] if result["has_data"] else [address]})
 
     def _processor(self) -> str:
         done = self._low_level_execute_command("uname -m", sudoable=False)

@@ -16,7 +16,7 @@ from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter, _forecast
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, use_controller, with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
@@ -40,6 +40,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         is_local = self._connection.transport.rpartition(".")[2] == "local"
         if is_local:
             self._task.args = with_decrypted_files(self._loader, self._task.args)
+        if self._task.check_mode and _forecast.is_users_play(values):
+            self._task.args["forecast"] = _forecast.read()
         result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:
@@ -50,4 +52,6 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan := values.get("holdfast_plan"), dict):
             configures = self._task.action.endswith("api_objects")  # This part of build needs other permissions than the rest.
             result["msg"] = with_needed_policies(result["msg"], "configure" if configures else str(plan.get("playbook")))
+        if "forecast" in result:
+            _forecast.record(result.pop("forecast"))
         return result

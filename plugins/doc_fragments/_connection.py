@@ -22,6 +22,9 @@ notes:
   - Servers report the addresses of their leader and of each other. The module sends no token or key to a reported C(http) address, unless
     O(url) includes that address or has only C(http) addresses. If this rules out the leader, its requests go through the server that
     reported it.
+  - In check mode, a server may not be ready because an earlier task of this collection only predicted its start,
+    initialisation, join or unsealing. The module then checks what it can. It reports the rest in a warning and as
+    C(unchecked) in its result, where other values may be empty or missing.
   - C(BAO_*) environment variables, such as E(BAO_ADDR), take precedence over their C(VAULT_*) equivalents, such as E(VAULT_ADDR).
 options:
   ca_cert:
@@ -36,6 +39,11 @@ options:
       - Such files are decrypted when the task runs on the controller.
     type: dict
     version_added: 0.3.0
+  forecast:
+    description:
+      - Do not set this option. In check mode, the collection uses it to pass in what earlier tasks would have done.
+    type: dict
+    version_added: 0.5.0
   ca_path:
     description:
       - Directory of CA certificates (hashed as by C(openssl rehash)), used when O(ca_cert) is not set.

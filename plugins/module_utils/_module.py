@@ -17,11 +17,21 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import RATE_LIMIT_TIMEOUT_S, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import TOKEN_USED, Forbidden, KeyStoreError, MissingLibrary, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    TOKEN_USED,
+    Forbidden,
+    KeyStoreError,
+    MissingLibrary,
+    RaftError,
+    Sealed,
+    Unreachable,
+    Untrusted,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME, tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
@@ -43,6 +53,7 @@ except ImportError:  # before ansible-core 2.22
     register_secrets = None
 
 Spec = t.Dict[str, t.Dict[str, t.Any]]
+Action = t.Callable[[AnsibleModule], t.Dict[str, t.Any]]
 
 
 def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
@@ -91,6 +102,7 @@ def connection(many: bool = True) -> Spec:
         "timeout": {"type": "float", "default": 30.0, "fallback": (_timeout_from_env, env("CLIENT_TIMEOUT")[1])},
         "use_proxy": {"type": "bool", "default": False},
         "decrypted_files": {"type": "dict", "no_log": True},
+        "forecast": {"type": "dict"},
     }
 
 
@@ -278,14 +290,32 @@ def _check_homes(module: AnsibleModule) -> None:
                 raise RaftError(f"{name}: {UNKNOWN_HOME.format(value)}; give an absolute path")
 
 
-def run(module: AnsibleModule, action: t.Callable[[AnsibleModule], dict[str, t.Any]]) -> t.NoReturn:
-    """Run `action` and exit the module with its result, or fail with the message of a RaftError."""
+def _perform(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+    """Return the result of `action`, or an assumed one if it needs a cluster that check mode has only predicted."""
+    waiting_urls = _forecast.prepare(module)
+    try:
+        return action(module)
+    except (Unreachable, Sealed) as exc:
+        if not waiting_urls or isinstance(exc, Untrusted):
+            raise
+        # The search for a leader reports a rejected certificate only as text, so ask again.
+        if not _forecast.Forecast.of(module).waiting(waiting_urls, settings_of(module, needs_token=False)):
+            raise
+    note = _forecast.unchecked(module, "the credentials, or what the task would change", waiting_urls)
+    return {"changed": True, **assumed, **note}
+
+
+def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | None = None) -> t.NoReturn:
+    """Run `action` and exit the module with its result, or fail with the message of a RaftError.
+
+    `assumed` has the return values for check mode, in case the cluster does not exist yet.
+    """
     try:
         DECRYPTED.clear()
         DECRYPTED.update({path: base64.b64decode(text) for path, text in (module.params.get("decrypted_files") or {}).items()})
         tidy(module.params)
         _check_homes(module)
-        result = action(module)
+        result = _perform(module, action, assumed or {})
     except MissingLibrary as exc:
         module.fail_json(msg=missing_required_lib(exc.library), exception=exc.trace)
     except Forbidden as exc:

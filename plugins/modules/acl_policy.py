@@ -191,7 +191,7 @@ def main() -> None:
         mutually_exclusive=[("name", "policies"), ("policy", "policies")],
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    _module.run(module, run, assumed={"written": []})
 
 
 if __name__ == "__main__":

@@ -211,7 +211,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    _module.run(module, run, assumed={"written": [], "deleted": []})
 
 
 if __name__ == "__main__":

@@ -111,7 +111,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    _module.run(module, run, assumed={"enabled": []})
 
 
 if __name__ == "__main__":

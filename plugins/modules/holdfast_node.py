@@ -377,6 +377,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+pending_diff:
+  description: In diff mode, the lines that show the change that waits for a restart. Secrets are hidden.
+  returned: with RV(restart)
+  sample: ["-ui = false", "+ui = true"]
+  type: list
+  elements: str
 server:
   description: The product, with its version if O(archive) is a release file. With O(state=absent), the product that was installed.
   returned: success

@@ -153,7 +153,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    _module.run(module, run, assumed={"configuration": {}})
 
 
 if __name__ == "__main__":

@@ -183,7 +183,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
@@ -225,7 +225,10 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
         waiter=_module.waiter_of(module),
         patient=module.params["wait"] and not module.check_mode,
     )
-    before = job.observe()
+    forecast = _forecast.Forecast.of(module)
+    waiting = forecast.waiting([params["url"], *params["peers"]], job.client.settings)
+    stopped_urls = [node.url for node in waiting if not node.reachable]
+    before = job.assume([forecast.after_start(url) for url in stopped_urls]) if stopped_urls else job.observe()
     kept = params["shares_file"] or ""
     if kept and job.initialized_url and job.kept is None:
         module.warn(f"the cluster is initialised already and {kept} does not exist; its unseal keys are kept in another place")
@@ -235,6 +238,9 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
     if module.check_mode:
         after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
+        if before != after:
+            result.update(_forecast.predict(module, opened=[params["url"]]))
+            result.update(_forecast.unchecked(module, "the servers' certificates and seals", stopped_urls))
         return {**_module.changes(before, after), **result}
     _claim(key_store, params, proven=not job.initialized_url)
     answer = job.initialize()

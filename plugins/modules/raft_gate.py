@@ -104,10 +104,22 @@ way_back:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import name_of, wait_until_back, wait_until_dispensable
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import (
+    name_of,
+    observe,
+    wait_until_back,
+    wait_until_dispensable,
+)
+
+
+def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
+    """Return the servers that the verdict depends on, and that check mode has not really started or joined."""
+    forecast = _forecast.Forecast.of(module)
+    urls = [*cluster.urls, *map(str, module.params["members"].values())]
+    return [node.url for node in forecast.waiting(urls, cluster.settings)] or forecast.joined
 
 
 def gate(module: AnsibleModule) -> dict[str, object]:
@@ -115,7 +127,10 @@ def gate(module: AnsibleModule) -> dict[str, object]:
     cluster = Cluster(params["url"], _module.settings_of(module, needs_token=False, given=map(str, params["members"].values())))
     waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
     write = not module.check_mode
-    if params["state"] == "dispensable":
+    waiting = _waiting_servers(module, cluster)
+    if waiting:
+        observed = observe(cluster, params["members"], waiter)  # This still checks the token.
+    elif params["state"] == "dispensable":
         observed = wait_until_dispensable(cluster, params["members"], params["node_id"], waiter, write)
     else:
         address = params["cluster_addr"] or ""
@@ -123,6 +138,7 @@ def gate(module: AnsibleModule) -> dict[str, object]:
     leader = observed.view.leader if observed.view else None
     return {
         "changed": False,
+        **_forecast.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting),
         "serving": dict(observed.serving),
         "leader": leader.node_id if leader else "",
         "way_back": observed.way_back(name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))),

@@ -234,13 +234,15 @@ table:
   sample: ["n1  leader    voter  10.0.0.1:8201"]
 """
 
+import contextlib
+
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Untrusted
 
 
 def info(module: AnsibleModule) -> dict[str, object]:
@@ -256,7 +258,11 @@ def info(module: AnsibleModule) -> dict[str, object]:
             )
         except RaftError as exc:
             result["not_checked"].append(f"the stored keys: {exc}")
-    return {"changed": False, **result}
+    waiting = []
+    with contextlib.suppress(Untrusted):  # The result reports it.
+        waiting = _forecast.Forecast.of(module).waiting(module.params["url"], settings)
+    note = _forecast.unchecked(module, "the state after this run", [node.url for node in waiting])
+    return {"changed": False, **result, **note}
 
 
 def main() -> None:

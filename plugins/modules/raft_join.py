@@ -226,7 +226,7 @@ join_status:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, TimedOut
@@ -248,26 +248,39 @@ def run(module: AnsibleModule) -> dict[str, object]:
     awaited = _module.awaited(module)
     members = params["cluster_url"] or [url for url in [params["leader_api_addr"]] if url]
     settings = _module.settings_of(module, needs_token=not awaited, given=members)
+    forecast = _forecast.Forecast.of(module)
+    waiting = forecast.waiting([params["url"], *members], settings)
+    waiting_urls = [node.url for node in waiting]
+    cluster_waits = any(url.rstrip("/") in waiting_urls for url in members or [params["url"]])
+    # A cluster that does not exist yet has no keys, wherever they will be stored.
+    is_new = cluster_waits and not any(node.initialized for node in read_nodes(members, settings))
     job = join.Join(
         joiner=Client(params["url"], settings),
         node_id=params["node_id"],
         cluster=Cluster(members, settings) if members and settings.token else None,
         request=request,
-        shares=[] if awaited else _module.shares_of(module),
+        shares=[] if awaited or is_new else _module.shares_of(module),
         role="non_voter" if params["non_voter"] else "voter",
         wait_for=params["wait_for"],
-        replace=params["replace"],
+        replace=params["replace"] or params["node_id"] in forecast.removed,
         waiter=_module.waiter_of(module),
         log_command=params["log_command"] or "",
         background=params["retry"] and not params["wait"],
-        predicted=bool(awaited),
+        predicted=bool(awaited) or is_new,
     )
-    before = job.observe()
+    is_stopped = any(node.url == job.joiner.url and not node.reachable for node in waiting)
+    before = job.assume(forecast.after_start(job.joiner.url)) if is_stopped else job.observe()
     if module.check_mode:
         if awaited and (job.node.initialized or any(node.initialized for node in read_nodes(members, settings))):
             raise KeyStoreError(f"{awaited} cannot be read: No such file or directory")
+        if is_stopped and job.unseen and not cluster_waits:
+            raise RaftError(job.unseen)
         after = job.predict()
-        return {**_module.changes(before, after), "state": after}
+        prediction = {**_module.changes(before, after), "state": after}
+        if before != after:
+            new_member = {"non_voters" if params["non_voter"] else "voters": [params["node_id"]]}
+            prediction.update(_forecast.predict(module, opened=[params["url"]], **new_member))
+        return {**prediction, **_forecast.unchecked(module, "that the server can join", waiting_urls)}
     try:
         job.join()
         after = job.finish(params["wait"])

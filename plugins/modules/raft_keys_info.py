@@ -99,7 +99,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    _module.run(module, run, assumed={"changed": False})
 
 
 if __name__ == "__main__":

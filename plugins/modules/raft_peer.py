@@ -125,9 +125,9 @@ leader:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import as_lines, reconcile
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import as_lines, informed_view, reconcile
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
 
 
@@ -137,10 +137,14 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if params["dr_operation_token"] and role != ABSENT:
         raise RaftError("dr_operation_token is used only to remove a server: give it with state=absent only")
     removal = {"dr_operation_token": params["dr_operation_token"]} if params["dr_operation_token"] else {}
+    cluster = _module.cluster_of(module)
+    waiter = _module.waiter_of(module)
+    forecast = _forecast.Forecast.of(module)
     outcome = reconcile(
-        _module.cluster_of(module),
+        cluster,
         {node_id: role for node_id in params["node_ids"]},
-        _module.waiter_of(module),
+        waiter,
+        seen=forecast.applied_to(informed_view(cluster, waiter)) if forecast.joined else None,
         force=params["force"],
         removal=removal,
         wait=params["wait"],
@@ -153,6 +157,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
     leader = outcome.after.leader
     return {
         **_module.changes(outcome.before.summary(), outcome.after.summary()),
+        **_forecast.unchecked(module, "the health of new members", forecast.joined),
+        **_forecast.predict(module, removed=[step.node_id for step in outcome.steps if step.action == "remove"]),
         "steps": as_lines(outcome.steps),
         "members": outcome.after.summary(),
         "leader": leader.node_id if leader else "",
@@ -173,7 +179,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    _module.run(module, run, assumed={"steps": [], "members": {}, "leader": ""})
 
 
 if __name__ == "__main__":

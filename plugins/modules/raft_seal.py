@@ -226,7 +226,7 @@ def _seal(client: Client) -> RaftError | None:
 
 def main() -> None:
     module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication()}, supports_check_mode=True)
-    _module.run(module, seal)
+    _module.run(module, seal, assumed={"sealed": []})
 
 
 if __name__ == "__main__":

@@ -289,7 +289,7 @@ import tempfile
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _ephemeral, _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _ephemeral, _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised
@@ -311,8 +311,15 @@ def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
     before = as_dict(transfer.described(path))
     if module.check_mode:
         authorised(cluster.leader(), "read", "snapshot", certain=True)
-        transfer.writable(os.path.dirname(os.path.abspath(path)))
-        return {"changed": True, "diff": {"before": before, "after": {"state_sha256": "that of the leader"}}}
+        diff = {"before": before, "after": {"state_sha256": "that of the leader"}}
+        prediction = {"changed": True, "diff": diff, **_forecast.predict(module, files=[path])}
+        directory = os.path.dirname(os.path.abspath(path))
+        if module.params["forecast"] is not None and not os.path.lexists(directory):
+            # The forecast does not cover the modules of other collections.
+            module.warn(f"{directory} does not exist. A real run fails unless an earlier task creates it")
+        else:
+            transfer.writable(directory)
+        return prediction
     changed, archive = transfer.save(cluster, path, module.params["force"])
     api_token.renew(cluster.leader(confirm=False))
     return {"changed": changed, "diff": {"before": before, "after": as_dict(archive)}, **as_dict(archive)}
@@ -471,6 +478,12 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
 
 def run(module: AnsibleModule) -> dict[str, object]:
     path = module.params["path"]
+    is_predicted = path in _forecast.Forecast.of(module).files and not os.path.lexists(path)
+    if is_predicted and module.params["state"] == "checked":
+        return {"changed": False, **_forecast.unchecked(module, "the snapshot", [path])}
+    if is_predicted and module.params["state"] == "restored":
+        authorised(_module.cluster_of(module).leader(), "update", "snapshot", certain=True)
+        return {"changed": True, "backup_file": "", **_forecast.unchecked(module, "the snapshot", [path])}
     if module.params["state"] == "checked":
         with snapshot_archive.as_saved(path) as file:
             return checked(module, file)
@@ -511,7 +524,9 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    saves = module.params["state"] == "saved"
+    assumed = _forecast.predict(module, files=[module.params["path"]]) if saves else {"backup_file": ""}
+    _module.run(module, run, assumed)
 
 
 if __name__ == "__main__":

@@ -52,17 +52,20 @@ leader:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import hand_over
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import hand_over, informed_view
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     cluster = _module.cluster_of(module)
     waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
-    before, after = hand_over(cluster, params["node_ids"], waiter, module.check_mode, wait=params["wait"])
-    return {**_module.changes({"leader": before}, {"leader": after}), "leader": after}
+    forecast = _forecast.Forecast.of(module)
+    view = forecast.applied_to(informed_view(cluster, waiter))
+    before, after = hand_over(cluster, params["node_ids"], waiter, module.check_mode, wait=params["wait"], view=view)
+    note = _forecast.unchecked(module, "the health of new members", forecast.joined)
+    return {**_module.changes({"leader": before}, {"leader": after}), "leader": after, **note}
 
 
 def main() -> None:
@@ -75,7 +78,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    _module.run(module, run, assumed={"leader": ""})
 
 
 if __name__ == "__main__":

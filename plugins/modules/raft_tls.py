@@ -135,7 +135,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, rotate)
+    _module.run(module, rotate, assumed={"authorities": []})
 
 
 if __name__ == "__main__":

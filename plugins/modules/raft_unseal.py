@@ -95,7 +95,7 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster, read_nodes, try_node
@@ -148,6 +148,13 @@ class Unsealing:
         self.waiter = _module.waiter_of(module) if self.wait else Waiter(0.0)
         self.urls = list(dict.fromkeys(url.rstrip("/") for url in module.params["url"]))
         self._failed = threading.Event()  # set when one server has failed permanently, to stop waiting for the others
+
+    def set_aside_waiting(self) -> list[str]:
+        """Leave out the servers that check mode has not really started or initialised, and return their addresses."""
+        waiting = _forecast.Forecast.of(self.module).waiting(self.urls, self.settings)
+        waiting_urls = [node.url for node in waiting if not node.initialized]
+        self.urls = [url for url in self.urls if url not in waiting_urls]
+        return waiting_urls
 
     def predict(self) -> list[Node]:
         """Return the status of the task's servers for check mode, without sending any keys.
@@ -300,6 +307,7 @@ def _stuck(server: Server) -> bool:
 
 def run(module: AnsibleModule) -> dict[str, object]:
     job = Unsealing(module)
+    waiting_urls = job.set_aside_waiting()
     if module.check_mode:
         after = job.predict()
         first = {node.url: node for node in after}
@@ -315,6 +323,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if shut:
         _module.warn(module, _needs_restart(shut))
     unsealed = [url for url, was in before.items() if was and not sealed[url]]
+    changes.update(_forecast.predict(module, opened=unsealed))
+    if waiting_urls:
+        changes.update(_forecast.unchecked(module, "the unseal keys", waiting_urls), changed=True)
     if not job.partial:
         return {**changes, "unsealed": unsealed, "progress": {}}
     moved = any(first[node.url].progress != node.progress for node in after if node.url in first)

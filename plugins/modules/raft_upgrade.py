@@ -128,7 +128,7 @@ def finish(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     options = {"accept_policies": {"type": "list", "elements": "str", "default": []}}
     module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True)
-    _module.run(module, finish)
+    _module.run(module, finish, assumed={"changed": False, "format": 0, "servers": {}})
 
 
 if __name__ == "__main__":

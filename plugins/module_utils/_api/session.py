@@ -119,6 +119,11 @@ def _probe_settings(urls: t.Sequence[str], settings: Settings) -> Settings:
     )
 
 
+def probe_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
+    """Query the status of the servers without a token, and without verifying their certificates."""
+    return read_nodes(urls, _probe_settings(urls, settings))
+
+
 def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name) -> dict[str, str]:
     """Find the URLs at which a program other than the product `wanted` responds, and map each to that program's description.
 

@@ -11,6 +11,7 @@ a crash would otherwise activate the new ones. A failed restart is rolled back.
 from __future__ import annotations
 
 import contextlib
+import difflib
 import fcntl
 import glob
 import grp
@@ -144,10 +145,28 @@ class Node:
         return {
             **found,
             "restart": pending,
+            "pending_diff": self._pending_diff(start.home, texts) if pending and self._module._diff else [],
             "version": os.path.basename(start.home),
             "change": self._change(start.home, texts[self.paths.configuration], pending),
             "new_defaults": pending and hashes[0][0] == self._digest_without_new_defaults,
         }
+
+    def _pending_diff(self, home: str, texts: t.Mapping[str, str]) -> list[str]:
+        """Return the lines of a diff between the running server and the requested one, without secrets."""
+        lines = []
+        if f"{home}/" not in facts.text_of(self._service.files[0]):
+            lines.append(f"new version: {os.path.basename(home)}")
+        for path, new_text in texts.items():
+            old_text = facts.text_of(path)
+            if old_text == new_text:
+                continue
+            diff = []
+            if path != self.paths.environment:
+                hide = str if path == self.paths.unit_file else config.hidden
+                old_lines, new_lines = hide(old_text).splitlines(), hide(new_text).splitlines()
+                diff = list(difflib.unified_diff(old_lines, new_lines, path, path, lineterm=""))
+            lines += diff or [f"{path}: the change is not shown, because it may be secret"]
+        return lines
 
     def _change(self, home: str, wanted: str, pending: bool) -> str:
         """Return an ID for the change that the next restart applies or, unless one is `pending`, that the last restart has applied.

@@ -113,6 +113,13 @@ class Join:
             return self._state(joining=bool(status and status.pending))
         return self._state()
 
+    def assume(self, node: Node) -> dict[str, t.Any]:
+        """Do the same as `observe` in check mode, with the status that the stopped server would have once started."""
+        self.node = node
+        self.view = self._read_view()
+        self._refuse()
+        return self._state()
+
     def predict(self) -> dict[str, t.Any]:
         """Return the state that the server would have after the join, for check mode."""
         sealed = self.node.sealed and not self.shares and self.node.seal_type == "shamir" and not self.predicted

@@ -115,12 +115,19 @@ def needs(steps: t.Iterable[Step]) -> dict[str, t.Sequence[str]]:
     }
 
 
-def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, check_mode: bool, wait: bool = True) -> tuple[str, str]:
+def hand_over(
+    cluster: Cluster,
+    node_ids: t.Collection[str],
+    waiter: Waiter,
+    check_mode: bool,
+    wait: bool = True,
+    view: ClusterView | None = None,
+) -> tuple[str, str]:
     """Transfer the cluster's leadership to a server that is not in `node_ids`, and return the IDs of the old and the new leader.
 
     The new leader is "" if a transfer is only predicted or not waited for. Raises Refused if no other healthy voter can take over.
     """
-    view = informed_view(cluster, waiter)
+    view = view or informed_view(cluster, waiter)
     strangers = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
     if strangers:
         raise Refused(f"leadership was not transferred: {stranger(view, strangers)}")

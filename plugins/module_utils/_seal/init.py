@@ -104,6 +104,15 @@ class Bootstrap:
         self._refuse()
         return self._state(self.nodes[0])
 
+    def assume(self, stopped: t.Sequence[Node]) -> dict[str, t.Any]:
+        """Do the same as `observe` in check mode, with the status that `stopped` servers would have once started."""
+        assumed = {node.url: node for node in stopped}
+        self._read([self.client.url, *self.peers])
+        self.nodes = [assumed.get(node.url, node) for node in self.nodes]
+        self.kept = self.key_store.read()
+        self._refuse()
+        return self._state(self.nodes[0])
+
     def _read(self, urls: t.Sequence[str]) -> None:
         """Query the status of the servers at `urls`.
 

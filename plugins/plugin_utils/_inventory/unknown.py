@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables
 OTHER_PREFIXES = ("holdfast_result_", "holdfast_awx_")
 # The inventory plugin sets these together on each host.
 INVENTORY_FACTS = {"holdfast_role", "holdfast_voter", "holdfast_leader", "holdfast_healthy", "holdfast_sealed", "holdfast_version"}
-INTERNAL = {"holdfast_api", "holdfast_plan", "holdfast_state_dir"}
+INTERNAL = {"holdfast_api", "holdfast_plan", "holdfast_state_dir", "holdfast_node_restart_pending"}
 # Common guesses that do not resemble the right name.
 GUESSES = {
     "auto_unseal": "holdfast_seal",

@@ -428,6 +428,7 @@ def known() -> set[str]:
         "holdfast_node_id",
         "holdfast_node_become",
         "holdfast_node_rollback",
+        "holdfast_node_restart_pending",
         "holdfast_pki_subject_alt_names",
         "holdfast_state_dir",
         "holdfast_api",

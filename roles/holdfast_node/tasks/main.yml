@@ -1,58 +1,18 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-- name: "{{ _holdfast_node_work[holdfast_node_state] | default('Install, configure and start the server') }}"
-  holdfast.raft.holdfast_node:
-    state: "{{ holdfast_node_state | default(omit, true) }}"
-    restart: "{{ holdfast_node_restart }}"
-    way_back: "{{ holdfast_node_rollback | default(holdfast_node_way_back) }}"
-    instance: "{{ _holdfast_node_local.holdfast_node_instance | default(holdfast_node_instance) | default(omit, true) }}"
-    node_id: "{{ holdfast_node_id | default(inventory_hostname, true) }}"
-    api_addr: >-
-      {{ _holdfast_node_local.holdfast_node_api_addr | default(holdfast_node_api_addr)
-         | default(ansible_host, true) | default(inventory_hostname, true) }}
-    cluster_addr: "{{ holdfast_node_cluster_addr | default(omit, true) }}"
-    listen_address: "{{ _holdfast_node_local.holdfast_node_listen_address | default(holdfast_node_listen_address) | default(omit, true) }}"
-    cluster_listen_address: >-
-      {{ _holdfast_node_local.holdfast_node_cluster_listen_address | default(holdfast_node_cluster_listen_address) | default(omit, true) }}
-    cluster_name: "{{ holdfast_node_cluster_name | default(omit, true) }}"
-    remove_only: "{{ holdfast_node_remove_only | default(omit, true) }}"
-    non_voter: "{{ holdfast_node_non_voter }}"
-    archive: "{{ [holdfast_node_archive, holdfast_release | default('', true)] | reject('in', ['', 'auto']) | first | default(omit, true) }}"
-    extras: "{{ holdfast_node_extras | holdfast.raft.names }}"
-    archive_cache: "{{ holdfast_node_archive_cache | default(omit, true) }}"
-    python: "{{ _holdfast_node_local.holdfast_node_python | default(holdfast_node_python) | default(omit, true) }}"
-    prefix: "{{ _holdfast_node_local.holdfast_node_prefix | default(holdfast_node_prefix) | default(omit, true) }}"
-    config_dir: "{{ _holdfast_node_local.holdfast_node_config_dir | default(holdfast_node_config_dir) | default(omit, true) }}"
-    data_dir: "{{ _holdfast_node_local.holdfast_node_data_dir | default(holdfast_node_data_dir) | default(omit, true) }}"
-    run_dir: "{{ _holdfast_node_local.holdfast_node_run_dir | default(holdfast_node_run_dir) | default(omit, true) }}"
-    log_dir: "{{ _holdfast_node_local.holdfast_node_log_dir | default(holdfast_node_log_dir) | default(omit, true) }}"
-    user: "{{ holdfast_node_user | default(omit, true) }}"
-    group: "{{ holdfast_node_group | default(omit, true) }}"
-    create_user: "{{ _holdfast_node_local.holdfast_node_create_user | default(holdfast_node_create_user) }}"
-    tls_cert_src: "{{ holdfast_node_tls_cert_src | default(omit, true) }}"
-    tls_key_src: "{{ holdfast_node_tls_key_src | default(omit, true) }}"
-    tls_ca_src: "{{ holdfast_node_tls_ca_src | default(omit, true) }}"
-    tls_min_version: "{{ holdfast_node_tls_min_version | default(omit, true) }}"
-    log_level: "{{ holdfast_node_log_level | default(omit, true) }}"
-    log_format: "{{ holdfast_node_log_format | default(omit, true) }}"
-    settings: "{{ holdfast_node_settings }}"
-    hcl: "{{ holdfast_node_hcl | default(omit, true) }}"
-    storage: "{{ holdfast_node_storage | default(omit, true) }}"
-    storage_settings: "{{ holdfast_node_storage_settings }}"
-    postgresql_url: "{{ holdfast_node_postgresql_url | default(omit, true) }}"
-    postgresql_table: "{{ holdfast_node_postgresql_table | default(omit, true) }}"
-    ha_storage_settings: "{{ holdfast_node_ha_storage_settings }}"
-    listener_settings: "{{ holdfast_node_listener_settings }}"
-    retry_join: "{{ holdfast_node_retry_join }}"
-    service_environment: "{{ holdfast_node_service_environment }}"
-    seal: "{{ holdfast_node_seal }}"
-    seal_key_src: "{{ holdfast_node_seal_key_src | default(omit, true) }}"
-    previous_seal_key_src: "{{ holdfast_node_previous_seal_key_src | default(omit, true) }}"
-    audit: "{{ holdfast_node_audit }}"
-    service_manager: "{{ _holdfast_node_local.holdfast_node_service_manager | default(holdfast_node_service_manager) | default(omit, true) }}"
-    audit_log_days: "{{ omit if holdfast_node_audit_log_days in ['', none] else holdfast_node_audit_log_days }}"
-    seen: "{{ _holdfast_node_seen | default(omit) }}"
-  register: _holdfast_node_seen
-  become: "{{ _holdfast_node_local.holdfast_node_become | default(holdfast_node_become) | holdfast.raft.flag(false) }}"
+# The collection's playbooks use only server.yml, because they report and perform restarts themselves.
+- name: Manage the server
+  ansible.builtin.import_tasks: server.yml
+
+- name: Show the change that waits for a restart
+  ansible.builtin.debug:
+    msg: "{{ _holdfast_node_seen.pending_diff }}"
+  when: _holdfast_node_seen.pending_diff | default([]) | length > 0
+
+- name: Set holdfast_node_restart_pending
+  ansible.builtin.set_fact:
+    holdfast_node_restart_pending: "{{ _holdfast_node_seen.restart | default(_holdfast_node_was_pending) | bool }}"
   vars:
-    _holdfast_node_local: "{{ lookup('holdfast.raft.local_defaults') }}"
+    # Some states do not compare the configuration. They keep the earlier value while the server runs.
+    _holdfast_node_was_pending: >-
+      {{ _holdfast_node_seen.running | default(false) and holdfast_node_restart_pending | default(false) }}

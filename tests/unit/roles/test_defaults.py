@@ -28,7 +28,8 @@ def test_the_defaults_are_valid(role: str) -> None:
 @pytest.mark.parametrize(("role", "spec"), [("holdfast_node", holdfast_node.SPEC), ("holdfast_pki", store.SPEC)])
 def test_an_empty_string_counts_as_unset(role: str, spec: dict[str, dict[str, t.Any]]) -> None:
     """For example, `-e holdfast_node_data_dir=$UNSET` must not start the server on a different, empty directory."""
-    (task,) = yaml.safe_load((ROOT / "roles" / role / "tasks" / "main.yml").read_text())
+    file = "server.yml" if role == "holdfast_node" else "main.yml"
+    (task,) = yaml.safe_load((ROOT / "roles" / role / "tasks" / file).read_text())
     given = task[f"holdfast.raft.{role}"]
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
     for name, template in given.items():
