@@ -112,11 +112,12 @@ class SingleServer(Api):
         self.port = port or free_base()
         super().__init__(f"http://127.0.0.1:{self.port}")
 
-    def __enter__(self) -> SingleServer:
+    def start(self, node_id: str = "n1") -> None:
+        """Start the server without initialising it, and wait until it responds."""
         for directory in ("data", "secrets"):
             (self.home / directory).mkdir(parents=True)
         configuration = {
-            "storage": {"raft": {"path": str(self.home / "data"), "node_id": "n1", "performance_multiplier": "1"}},
+            "storage": {"raft": {"path": str(self.home / "data"), "node_id": node_id, "performance_multiplier": "1"}},
             "listener": {"tcp": {"address": f"127.0.0.1:{self.port}", "tls_disable": True}},
             "api_addr": self.url,
             "cluster_addr": f"https://127.0.0.1:{self.port + 1}",
@@ -135,6 +136,13 @@ class SingleServer(Api):
             )
         try:
             until(lambda: self.request("GET", "sys/seal-status").ok)
+        except BaseException:
+            self.__exit__()
+            raise
+
+    def __enter__(self) -> SingleServer:
+        self.start()
+        try:
             kind = "recovery" if self.seal else "secret"
             self.keys.write_text(self.request("PUT", "sys/init", {f"{kind}_shares": 3, f"{kind}_threshold": 2}).text)
             self.token = json.loads(self.keys.read_text())["root_token"]
