@@ -63,7 +63,7 @@ async def _write_policy(core: HoldfastCore, request: Request) -> Response | None
 
 async def _store_policy(core: HoldfastCore, request: Request) -> list[str]:
     data = request.data
-    text = fields.string(data, "policy")
+    text = fields.string(data, "policy").removeprefix("\N{BYTE ORDER MARK}")
     for name in ("ttl", "expiration"):
         if data.get(name):
             raise ApiError(400, f"{name} of a policy is not supported; leave it out")

@@ -16,7 +16,7 @@ import click
 import urllib3
 
 from holdfast import durations
-from holdfast.cli import curl, local_server
+from holdfast.cli import curl, local_server, text_files
 from holdfast.cli.proxy import proxy_for
 from holdfast.logical import numbers
 
@@ -98,8 +98,8 @@ class Settings:
         token = variable("TOKEN")
         if not token:
             try:
-                token = token_file().read_text(encoding="utf-8").strip()
-            except (OSError, RuntimeError, UnicodeDecodeError):
+                token = text_files.read(token_file()).strip()
+            except (click.ClickException, RuntimeError):
                 token = ""
         try:
             timeout = durations.parse(variable("CLIENT_TIMEOUT")) or 60.0

@@ -70,7 +70,9 @@ def _update_command(name: str, method: str, help_text: str) -> click.Command:
 _FORMS = """
 
 KEY=@FILE takes the content of a file, KEY=- that of standard input, and @FILE or - alone a JSON object. A value on the
-command line can be seen by every user of this machine."""
+command line can be seen by every user of this machine.
+
+Files may be UTF-8, or UTF-16 with a byte order mark. A value in UTF-8 is sent unchanged, even with such a mark."""
 
 write = _update_command("write", "PUT", "Write data. PATH is any path of the API." + _FORMS)
 patch = _update_command("patch", "PATCH", "Change some fields of data. PATH is any path that supports PATCH." + _FORMS)

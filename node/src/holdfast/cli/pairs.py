@@ -4,12 +4,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Any
 
 import click
 
-from holdfast.cli import stdio
+from holdfast.cli import stdio, text_files
 from holdfast.logical import numbers
 
 
@@ -48,9 +47,9 @@ def _is_text(word: str) -> bool:
 def _whole(word: str) -> dict[str, Any]:
     if word != "-" and not word.startswith("@"):
         raise click.ClickException(f"the argument {word} is neither key=value nor @FILE with JSON")
-    name = "standard input" if word == "-" else word[1:]
+    content, name = _read(word)
     try:
-        found = numbers.decode(_read(word).encode())
+        found = numbers.decode(text_files.decode(content, name).encode())
     except ValueError:
         found = None
     if not isinstance(found, dict):
@@ -60,17 +59,12 @@ def _whole(word: str) -> dict[str, Any]:
 
 def _value(text: str) -> str:
     if text.startswith("@") or text == "-":
-        return _read(text)
+        return text_files.decode_value(*_read(text))
     return text[1:] if text.startswith("\\@") else text
 
 
-def _read(source: str) -> str:
-    """Return the text of `@file`, or of standard input for `-`."""
+def _read(source: str) -> tuple[bytes, str]:
+    """Return the content and the name of `@file`, or of standard input for `-`."""
     if source == "-":
-        return stdio.read_all()
-    try:
-        return Path(source[1:]).read_bytes().decode()
-    except OSError as error:
-        raise click.ClickException(f"cannot read {source[1:]}: {error.strerror}") from None
-    except UnicodeDecodeError:
-        raise click.ClickException(f"{source[1:]} is not text: encode it first, with base64 for instance") from None
+        return stdio.read_bytes(), stdio.NAME
+    return text_files.read_bytes(source[1:]), source[1:]

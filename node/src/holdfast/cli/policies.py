@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from holdfast.cli import stdio
+from holdfast.cli import stdio, text_files
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Group
 from holdfast.cli.options import client_command, format_option
@@ -18,13 +18,6 @@ from holdfast.cli.responses import NotFound, warn
 @click.group(cls=Group, short_help="Manage ACL policies.")
 def policy() -> None:
     """Read and write ACL policies."""
-
-
-def _content(file: str) -> str:
-    try:
-        return Path(file).read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError) as error:
-        raise click.ClickException(f"cannot read {file}: {getattr(error, 'strerror', 'it is not text')}") from None
 
 
 @policy.command("list", short_help="List the policies.")
@@ -62,7 +55,7 @@ def read(client: Client, name: str, form: str) -> None:
 @client_command
 def write(client: Client, name: str, file: str) -> None:
     """Write the policy NAME from a FILE; `-` is standard input."""
-    text = stdio.read_all() if file == "-" else _content(file)
+    text = stdio.read_all() if file == "-" else text_files.read(file)
     name = name.strip().lower()
     warn(client.send("PUT", f"sys/policies/acl/{name}", {"policy": text}))
     click.echo(f"Success! Uploaded policy: {name}")
@@ -77,7 +70,7 @@ def fmt(file: Path) -> None:
     from holdfast.core.policy.parser import parse_policy
     from holdfast.hcl.formatting import formatted
 
-    text = _content(str(file))
+    text = text_files.read(file)
     if text.lstrip().startswith("{"):
         raise click.ClickException(f"{file} is JSON, which this command does not format: use jq")
     try:

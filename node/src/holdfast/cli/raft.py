@@ -3,12 +3,11 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import click
 
-from holdfast.cli import stdio
+from holdfast.cli import stdio, text_files
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.convert import convert
 from holdfast.cli.flags import Group, any_format
@@ -28,10 +27,7 @@ def raft() -> None:
 def _pem(value: str | None) -> str:
     """Return PEM text that is given directly or as `@file`."""
     if value and value.startswith("@"):
-        try:
-            return Path(value[1:]).read_text(encoding="utf-8")
-        except (OSError, UnicodeDecodeError) as error:
-            raise click.ClickException(f"cannot read {value[1:]}: {getattr(error, 'strerror', 'not text')}") from None
+        return text_files.read(value[1:])
     return value or ""
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import click
 
-from holdfast.cli import stdio
+from holdfast.cli import stdio, text_files
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Command
 from holdfast.cli.options import client_command, format_option
@@ -97,10 +97,7 @@ def _armoured(path: Path | None) -> str:
     """Read a PGP key from an armored or binary file, in the form that the API takes."""
     if path is None:
         return ""
-    try:
-        data = path.read_bytes()
-    except OSError as error:
-        raise click.ClickException(f"cannot read {path}: {error.strerror}") from None
+    data = text_files.without_mark(text_files.read_bytes(path), str(path))
     return data.decode().strip() if data.isascii() else base64.b64encode(data).decode()
 
 

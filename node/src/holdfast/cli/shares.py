@@ -9,7 +9,7 @@ from pathlib import Path
 
 import click
 
-from holdfast.cli import stdio
+from holdfast.cli import stdio, text_files
 
 # The body of an armored public key, between its headers and its checksum.
 _ARMOUR = re.compile(
@@ -24,6 +24,7 @@ def public_key(file: str) -> str:
         content = Path(file.strip().removeprefix("@")).read_bytes()
     except OSError as error:
         raise click.ClickException(f"cannot read {file}: {error.strerror}; nothing was changed") from None
+    content = text_files.without_mark(content, file)
     if armour := _ARMOUR.search(content):
         content = armour[1]
     elif not _BASE64.fullmatch(content):

@@ -3,30 +3,38 @@
 
 from __future__ import annotations
 
+import codecs
 import os
 import sys
 from typing import TextIO
 
 import click
 
+from holdfast.cli import text_files
+
+NAME = "standard input"
 _READ = "holdfast.cli.stdio.read"  # a key in click's context
 
 
 def read_all() -> str:
-    """Return all of standard input. Raise ClickException if it is closed, already read or not UTF-8."""
-    return _text(line=False)
+    """Return all of standard input. Raise ClickException if it is closed, already read or not text."""
+    return text_files.decode(read_bytes(), NAME)
 
 
 def read_line() -> str:
     """Return one line of standard input, stripped of whitespace.
 
-    Raise ClickException if standard input is closed, unreadable or not UTF-8, or if this command has already read from
+    Raise ClickException if standard input is closed, unreadable or not text, or if this command has already read from
     it.
     """
-    return _text(line=True).strip()
+    line = read_bytes(line=True)
+    if line.startswith(codecs.BOM_UTF16_LE):
+        line = line.removesuffix(b"\n")  # This is only the first byte of the line end.
+    return text_files.decode(line, NAME).strip()
 
 
-def _text(line: bool) -> str:
+def read_bytes(*, line: bool = False) -> bytes:
+    """Return all of standard input, or one line. Raise ClickException if it is closed or already read."""
     if sys.stdin is None:
         raise click.ClickException("standard input is closed, and `-` reads it; nothing was sent")
     context = click.get_current_context(silent=True)
@@ -35,11 +43,9 @@ def _text(line: bool) -> str:
         raise click.ClickException("standard input is already read: only one argument can be `-`; nothing was sent")
     known[_READ] = True
     try:
-        return (sys.stdin.buffer.readline() if line else sys.stdin.buffer.read()).decode()
+        return sys.stdin.buffer.readline() if line else sys.stdin.buffer.read()
     except OSError as error:
         raise click.ClickException(f"cannot read standard input: {error.strerror}") from None
-    except UnicodeDecodeError:
-        raise click.ClickException("standard input is not text: encode it first, with base64 for instance") from None
 
 
 def use_utf8() -> None:

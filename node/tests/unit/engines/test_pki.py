@@ -13,7 +13,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.hazmat.primitives.serialization import Encoding
+from cryptography.hazmat.primitives.serialization import Encoding, pkcs7
 
 from holdfast.engines.asymmetric import private_bytes
 from holdfast.engines.pki.encoding import pem, serial_text
@@ -275,3 +275,31 @@ async def test_other_tasks_run_while_many_names_are_checked(pki: Mounted) -> Non
         turns += 1
     assert task.result()["certificate"]
     assert turns > 5
+
+
+async def test_a_bundle_whose_key_comes_first_is_revoked(pki: Mounted) -> None:
+    first, second = await issue(pki, format="pem_bundle"), await issue(pki, format="pem_bundle")
+    assert "PRIVATE KEY" in first["certificate"].splitlines()[0]
+    assert "expected a certificate" in await pki.refusal("revoke", certificate=first["private_key"])
+    await pki.write("revoke", certificate=first["certificate"])
+    await pki.write("revoke-with-key", certificate=second["certificate"], private_key=second["certificate"])
+    assert await revoked(pki) == {first["serial_number"], second["serial_number"]}
+
+
+async def test_a_csr_that_follows_its_key_is_signed(pki: Mounted) -> None:
+    key = ec.generate_private_key(ec.SECP256R1())
+    signed = await pki.write("sign/web", csr=private_bytes(key).decode() + csr(key))
+    assert x509.load_pem_x509_certificate(signed["certificate"].encode()).public_key() == key.public_key()
+
+
+@pytest.mark.parametrize("label", ["PKCS7", "CERTIFICATE"])
+async def test_the_error_for_pkcs7_has_a_command_that_converts_it(pki: Mounted, tmp_path: Path, label: str) -> None:
+    root = x509.load_pem_x509_certificate((await issue(pki))["issuing_ca"].encode())
+    chain = pem(label, pkcs7.serialize_certificates([root], Encoding.DER))
+    assert "PKCS #7" in await pki.refusal("revoke", certificate=chain)
+    assert "PKCS #7" in await pki.refusal("intermediate/set-signed", certificate=chain)
+    error = await pki.refusal("issuers/import/bundle", pem_bundle=chain)
+    (tmp_path / "FILE").write_text(chain)
+    command = error.partition("convert it with ")[2].split()
+    converted = await asyncio.to_thread(subprocess.check_output, command, cwd=tmp_path)
+    assert (await pki.write("issuers/import/bundle", pem_bundle=converted.decode()))["existing_issuers"]

@@ -105,3 +105,18 @@ async def test_a_policy_limits_each_spelling(ssh: Mounted, path: str, field: str
     body = ROLE if path == "roles/any" else {"key_type": "ed25519", "valid_principals": "dev-a"}
     await ssh.node.done("POST", f"ssh/{path}", {**body, field: good}, token)
     assert (await ssh.node.call("POST", f"ssh/{path}", {**body, field: bad}, token))[0] in (400, 403)
+
+
+@pytest.mark.parametrize(("form", "name"), [("RFC4716", "RFC 4716"), ("PKCS8", "PEM"), ("PEM", "PKCS #1")])
+async def test_the_error_for_another_key_form_has_a_command_that_converts_it(
+    ssh: Mounted, tmp_path: Path, form: str, name: str
+) -> None:
+    def run(command: str) -> str:
+        return subprocess.check_output(command.split(), cwd=tmp_path, text=True)
+
+    await ssh.write("config/ca", **key_pair(tmp_path / "key", "-t", "rsa", "-b", "2048"))
+    exported = run(f"ssh-keygen -e -m {form} -f key.pub")
+    error = await ssh.refusal("sign/any", public_key=exported, valid_principals="ada")
+    assert name in error
+    (tmp_path / "FILE").write_text(exported)
+    await ssh.write("sign/any", public_key=run(error.partition("convert it with ")[2]), valid_principals="ada")

@@ -126,3 +126,8 @@ async def test_a_backup_must_fit_its_own_description(transit: Mounted, change: d
     backup["policy"].update(change)
     text = base64.b64encode(json.dumps(backup).encode()).decode()
     assert "invalid backup" in await transit.refusal("restore", backup=text, force=True)
+
+
+async def test_a_byte_order_mark_is_ignored(transit: Mounted) -> None:
+    ciphertext = (await transit.write("encrypt/app", plaintext=f"\ufeff{DATA}\r\n"))["ciphertext"]
+    assert await transit.write("decrypt/app", ciphertext=f"\ufeff{ciphertext}\r\n") == {"plaintext": DATA}

@@ -46,6 +46,7 @@ def scheme(key: PrivateKey, bits: int = 0, pss: bool = False) -> dict[str, Any]:
 
 def parse_ca(der: bytes, field: str) -> x509.Certificate:
     """Parse a client's certificate of a CA. Raises ApiError 400."""
+    encoding.refuse_pkcs7(der, field)
     with asymmetric.reading(field, "well-formed certificates"):
         certificate = x509.load_der_x509_certificate(der)
         constraints = extension(certificate, x509.BasicConstraints)

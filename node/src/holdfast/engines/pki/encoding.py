@@ -13,6 +13,8 @@ INTEGER, UTF8, SEQUENCE = 0x02, 0x0C, 0x30
 _UTC_TIME, _GENERALIZED_TIME = 0x17, 0x18
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----END \1-----", re.ASCII)
 _SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
+_PKCS7_SIGNED_DATA = bytes.fromhex("06092a864886f70d010702")  # The OID 1.2.840.113549.1.7.2.
+_MAX_HEADER_BYTES = 6
 _MAX_BLOCKS = 100
 MAX_IMPORT_BYTES = 65_536  # For a CSR, a CA or a key. Parsing a larger one could block the event loop.
 _FIRST_YEAR, _LAST_SHORT_YEAR = 1950, 2049
@@ -78,6 +80,21 @@ def pem_blocks(text: str, field: str, longest: int = 0) -> list[tuple[str, bytes
     if longest and any(len(der) > longest for _, der in found):
         raise ApiError(400, f"invalid {field}: a PEM block has more than {longest} bytes")
     return found
+
+
+def first_public_block(text: str, field: str, longest: int = 0) -> bytes:
+    """Return the first PEM block that is not part of a private key. Raises ValueError if there is none."""
+    for label, der in pem_blocks(text, field, longest):
+        if not label.endswith(("PRIVATE KEY", "EC PARAMETERS")):
+            return der
+    raise ValueError("there is only a private key")
+
+
+def refuse_pkcs7(der: bytes, field: str) -> None:
+    """Raise ApiError 400 for a PKCS #7 chain. Its PEM label does not tell, because some CAs write CERTIFICATE."""
+    if _PKCS7_SIGNED_DATA in der[: _MAX_HEADER_BYTES + len(_PKCS7_SIGNED_DATA)]:
+        command = "openssl pkcs7 -print_certs -in FILE"
+        raise ApiError(400, f"invalid {field}: it is a PKCS #7 chain; convert it with {command}")
 
 
 def serial_text(number: int, separator: str = ":") -> str:

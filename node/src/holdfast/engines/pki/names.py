@@ -55,7 +55,7 @@ class Csr:
     def parse(cls, text: str) -> Csr:
         """Parse the field `csr`. Raises ApiError 400."""
         with reading("csr", "a certificate signing request in PEM"):
-            request = x509.load_der_x509_csr(encoding.pem_blocks(text, "csr", encoding.MAX_IMPORT_BYTES)[0][1])
+            request = x509.load_der_x509_csr(encoding.first_public_block(text, "csr", encoding.MAX_IMPORT_BYTES))
             key = checked_public(request.public_key(), "csr")
             if not request.is_signature_valid:
                 raise ApiError(400, "invalid csr: its signature is wrong, or uses a weaker hash than SHA-256")

@@ -9,7 +9,7 @@ from cryptography import x509
 
 from holdfast.engines import asymmetric
 from holdfast.engines.pki import crl, schemas
-from holdfast.engines.pki.encoding import pem_blocks, serial_key, serial_text
+from holdfast.engines.pki.encoding import first_public_block, refuse_pkcs7, serial_key, serial_text
 from holdfast.engines.pki.schemas import CERTS, REVOKED
 from holdfast.engines.pki.store import Store, stored_certificate
 from holdfast.eventloop.time_slice import TimeSlicer
@@ -40,7 +40,9 @@ async def _named(store: Store, request: MountRequest) -> tuple[x509.Certificate,
     given = None
     if text:
         with asymmetric.reading("certificate", "a certificate in PEM"):
-            given = x509.load_der_x509_certificate(pem_blocks(text, "certificate")[0][1])
+            der = first_public_block(text, "certificate")
+            refuse_pkcs7(der, "certificate")
+            given = x509.load_der_x509_certificate(der)
             serial = serial_text(given.serial_number)
     if not serial_key(serial):
         raise ApiError(400, "invalid serial_number: expected pairs of hexadecimal digits, such as 3f:a0:5c")

@@ -20,6 +20,12 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat,
 from holdfast.engines.asymmetric import PrivateKey, PublicKey, checked_public, reading
 from holdfast.logical.response import ApiError
 
+# Other forms of a public key by their first line: the form's name, and what ssh-keygen calls it.
+_OTHER_FORMS = {
+    "---- BEGIN SSH2 PUBLIC KEY": ("RFC 4716", "RFC4716"),
+    "-----BEGIN PUBLIC KEY": ("PEM", "PKCS8"),
+    "-----BEGIN RSA PUBLIC KEY": ("PKCS #1", "PEM"),
+}
 # The type and size of a key, by its name in SSH.
 KEY_TYPES = {
     "ssh-rsa": ("rsa", 0),
@@ -48,6 +54,11 @@ class SshKey:
     @classmethod
     def parse(cls, text: str) -> SshKey:
         """Parse the field `public_key`, which is the line of a .pub file or its base64 part. Raises ApiError 400."""
+        text = text.removeprefix("\N{BYTE ORDER MARK}").lstrip()
+        for first_line, (form, option) in _OTHER_FORMS.items():
+            if text.startswith(first_line):
+                command = f"ssh-keygen -i -m {option} -f FILE"
+                raise ApiError(400, f"invalid public_key: it is in {form} form; convert it with {command}")
         with reading("public_key", "an RSA, ECDSA or Ed25519 key as in a .pub file"):
             encoded = text.split(None, 2)[:2][-1]
             blob = base64.b64decode(encoded, validate=True)

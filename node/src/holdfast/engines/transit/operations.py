@@ -37,6 +37,10 @@ _HASHES: dict[str, hashes.HashAlgorithm] = {
 Item = Mapping[str, Any]
 
 
+def _text(item: Item, field: str) -> str:
+    return fields.string(item, field).removeprefix("\N{BYTE ORDER MARK}")
+
+
 def _decoded(text: str, field: str) -> bytes:
     try:
         return base64.b64decode(text.replace("\n", "").replace("\r", ""), validate=True)
@@ -50,14 +54,14 @@ def binary(item: Item, field: str, *, required: bool = True) -> bytes:
         if required:
             raise ApiError(400, f"missing {field}")
         return b""
-    value = _decoded(fields.string(item, field), field)
+    value = _decoded(_text(item, field), field)
     if len(value) > MAX_INPUT_BYTES:
         raise ApiError(400, f"{field} is too long: it may have {MAX_INPUT_BYTES} bytes; use a data key or a hash")
     return value
 
 
 def _versioned(key: Key, item: Item, field: str) -> tuple[Version, str]:
-    text = fields.string(item, field)
+    text = _text(item, field)
     if not (found := _PREFIX.match(text)):
         raise ApiError(400, f"invalid {field}: it must begin with a version, such as vault:v1:")
     return key.for_reading(int(found[1]) or 1), text[found.end() :]
