@@ -75,6 +75,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         recovery = Recovery(live, wanted, overwrite, self._report)
         recovery.compare({item: snapshot.items[item] for item, snapshot in chosen.items()}, journal.unfinished)
         lines = ["This continues an interrupted run"] if journal.before else []
+        if before:
+            lines.append(report.time_limit(before))
         try:
             recovery.check_permissions()
         except Forbidden as exc:

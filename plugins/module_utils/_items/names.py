@@ -66,8 +66,12 @@ def parse_time(given: str) -> int:
     """Return holdfast_items_before as a Unix time, or 0 if it is empty. A time without a zone is in UTC."""
     if not given.strip():
         return 0
+    text = re.sub(r" ?(Z|UTC)$", "+00:00", given.strip())
+    text = re.sub(r"(?<=[T ]\d\d)\.(?=\d\d(?!\d))", ":", text)  # Python reads 14.30 as 0.3 seconds after 14:00.
     try:
-        moment = datetime.datetime.fromisoformat(re.sub(r" ?(Z|UTC)$", "+00:00", given.strip()))
+        if re.search(r"[T ]\d\d[.,]", text):
+            raise ValueError("a fraction of an hour")
+        moment = datetime.datetime.fromisoformat(text)
     except ValueError:
         raise RaftError(f"holdfast_items_before must be a time such as 2026-03-01T14:30Z or 2026-03-01T15:30+01:00, not {given}") from None
     return max(1, int(moment.replace(tzinfo=moment.tzinfo or datetime.timezone.utc).timestamp()))

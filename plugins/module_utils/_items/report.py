@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import collections
+import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import DELETED, DIFFERENT, EQUAL, MISSING, Object
@@ -23,6 +24,11 @@ def counts(objects: t.Sequence[Object]) -> dict[str, int]:
         "recovered": sum(one.is_written for one in objects),
         "conflicts": sum(one.has_conflict for one in objects),
     }
+
+
+def time_limit(before: int) -> str:
+    """Return the line that shows how holdfast_items_before was understood."""
+    return time.strftime("Only snapshots from before %Y-%m-%d %H:%M:%S UTC were searched", time.gmtime(before))
 
 
 def item_lines(objects: t.Sequence[Object], deleted: t.Sequence[str], overwrite: bool) -> list[str]:

@@ -14,6 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._items import transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
+from ansible_collections.holdfast.raft.plugins.module_utils._items.report import time_limit
 from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Snapshot, search
 
 CONTENTS = {"has": {"secrets": {"a/b": {}}}, "lacks": {"absent": "did you mean b/?"}, "empty": {"secrets": {}}}
@@ -55,6 +56,17 @@ def test_invalid_items(items, to, message):
 @pytest.mark.parametrize("text", ["1970-01-02", "1970-01-02T00:00Z", "1970-01-02 01:00:00+01:00", "1970-01-02 00:00:00 UTC"])
 def test_times(text):
     assert parse_time(text) == 86400
+
+
+@pytest.mark.parametrize("text", ["1970-01-02 14.30", "1970-01-02T15.30+01:00", "1970-01-02T14:30:00.30Z"])
+def test_the_report_shows_the_time_with_its_minutes(text):
+    assert "before 1970-01-02 14:30:00 UTC" in time_limit(parse_time(text))
+
+
+@pytest.mark.parametrize("text", ["1970-01-02 14.5", "1970-01-02 14,30"])
+def test_a_fraction_of_an_hour_is_refused(text):
+    with pytest.raises(RaftError, match="must be a time such as"):
+        parse_time(text)
 
 
 def test_a_time_selects_among_the_running_clusters_snapshots():
