@@ -22,7 +22,7 @@
     - name: Give the old cluster's hosts their own plan
       ansible.builtin.set_fact:
         holdfast_plan: "{{ item[1] }}"
-      delegate_to: "{{ item[0] }}"
+      delegate_to: "{{ item[0] | default(inventory_hostname) }}"  # Ansible needs a host even if the import is skipped.
       delegate_facts: true
       loop: "{{ holdfast_plan.old_plan.wanted | product([holdfast_plan.old_plan]) | list }}"  # Later items would see the new fact.
       loop_control:

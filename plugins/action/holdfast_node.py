@@ -32,6 +32,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import T
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
@@ -76,6 +77,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
         if self._task._role is not None and _forecast.is_users_play(task_vars):
+            if errors := cut_value_errors():
+                raise RaftError(f"{'; '.join(errors)}. Nothing was changed")
             for warning in ignored_variable_warnings(task_vars):
                 self._display.warning(warning)
             if options["state"] == "present" and "holdfast_plan" not in task_vars:

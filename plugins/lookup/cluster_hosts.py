@@ -16,6 +16,8 @@ description:
   - Use this lookup in the C(hosts) keyword of a play. Without it, a misspelt or empty group or a missing inventory gives a successful run
     that does nothing.
   - It also fails if C(--limit) excludes every host.
+  - If one of the collection's playbooks is imported beside other plays, or with tags or a condition, it is skipped instead, like any play
+    without hosts.
   - It also fails if ansible-core is older than this collection supports, because the run would otherwise fail in the middle of a change.
 options:
   _terms:
@@ -64,6 +66,7 @@ from ansible.inventory.manager import InventoryManager, split_host_pattern
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.plugins.lookup import LookupBase
 from ansible.release import __version__
+from ansible.utils.display import Display
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._bytecode import use_cache
 
@@ -109,6 +112,14 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
     return ",".join(plan.get(key) or [NO_HOSTS])
 
 
+def _no_hosts_error(group: str, groups: t.Iterable[str]) -> str:
+    names = ", ".join(sorted(name for name in groups if name not in ("all", "ungrouped"))) or "none"
+    return (
+        f"the inventory has no host in the group {group} (groups: {names}). Give the right inventory with -i, or the name of "
+        "the group with -e holdfast_group=…"
+    )
+
+
 class LookupModule(LookupBase):  # type: ignore[misc]
     """A lookup that returns the host pattern for a play, and fails if the inventory or `--limit` leaves it without hosts."""
 
@@ -122,6 +133,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         use_cache()  # Every playbook begins with this lookup.
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
+        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
+        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.invocation import read_invocation
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import variable_errors
 
@@ -129,22 +142,29 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         groups: dict[str, list[str]] = known.get("groups") or {}
         group = group_of(groups, terms[0])
         if key := kwargs.get("planned"):
-            return [group if any(map(context.CLIARGS.get, LISTS)) else _planned(known["hostvars"], groups[group], key, kwargs.get("lock"))]
+            if any(map(context.CLIARGS.get, LISTS)):
+                return [group]
+            if "hostvars" not in known:  # No play has had a host yet, so there is no plan.
+                return [NO_HOSTS]
+            return [_planned(known["hostvars"], groups.get(group, []), key, kwargs.get("lock"))]
         wanted = [group, *(name for name in terms[1:] if name in groups)]
-        if not context.CLIARGS.get("syntax"):
-            found = variable_errors(known)
-            if found:
-                raise AnsibleLookupError(f"{'; '.join(found)}. Nothing was changed")
-            self._require(group, wanted, groups, str(known.get("ansible_limit") or ""))
+        if context.CLIARGS.get("syntax"):
+            return [",".join(wanted)]
+        # An error here would end the whole run, even if tags or a condition skip the play.
+        is_own_play = pathlib.Path(self._loader.get_basedir()).resolve().is_relative_to(PLAYBOOKS.resolve())
+        if is_own_play and not read_invocation(self._loader).is_direct:
+            if groups.get(group):
+                return [",".join(wanted)]  # The first task validates the variables.
+            Display().warning(f"The playbooks of holdfast.raft are skipped, because {_no_hosts_error(group, groups)}")
+            return [NO_HOSTS]
+        if errors := cut_value_errors() or variable_errors(known):
+            raise AnsibleLookupError(f"{'; '.join(errors)}. Nothing was changed")
+        self._require(group, wanted, groups, str(known.get("ansible_limit") or ""))
         return [",".join(wanted)]
 
     def _require(self, group: str, wanted: list[str], groups: dict[str, list[str]], limit: str) -> None:
         if not groups.get(group):
-            named = ", ".join(sorted(name for name in groups if name not in ("all", "ungrouped"))) or "none"
-            raise AnsibleLookupError(
-                f"the inventory has no host in the group {group} (groups: {named}). Give the right inventory with -i, or the name of "
-                "the group with -e holdfast_group=…"
-            )
+            raise AnsibleLookupError(_no_hosts_error(group, groups))
         if limit and "@" not in limit:
             left = self._limited(limit, groups)
             if not any(host in left for name in wanted for host in groups[name]):

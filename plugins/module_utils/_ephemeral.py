@@ -13,6 +13,7 @@ import os
 import re
 import tempfile
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _installed
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 EPHEMERAL_SIGNS = ("AWX_PRIVATE_DATA_DIR", "AWX_ISOLATED_DATA_DIR")
@@ -75,11 +76,20 @@ def fault(path: str, way_out: str = "") -> str:
     )
 
 
+def write_error(path: str, allow_ephemeral: bool, way_out: str = "") -> str:
+    """Return an error message if `path` would be lost with an AWX job or with the update of a collection, or "".
+
+    `allow_ephemeral` accepts only the loss with the job.
+    """
+    if job_error := fault(path, way_out):
+        return "" if allow_ephemeral else job_error
+    return _installed.write_error(path)
+
+
 def check(path: str, allow_ephemeral: bool, way_out: str = "") -> None:
-    """Raise KeyStoreError if `path` would be lost with the container of an AWX job, unless `allow_ephemeral` is set."""
-    found = "" if allow_ephemeral else fault(path, way_out)
-    if found:
-        raise KeyStoreError(found)
+    """Raise KeyStoreError if an irreplaceable file must not be written to `path`. See `write_error`."""
+    if error := write_error(path, allow_ephemeral, way_out):
+        raise KeyStoreError(error)
 
 
 def _below(path: str, directory: str) -> bool:

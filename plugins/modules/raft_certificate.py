@@ -112,10 +112,11 @@ not_after:
 """
 
 import datetime
+import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate, x509
 
@@ -125,6 +126,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     if params["usage"] != "ca" and not (params["ca_cert"] and params["ca_key"]):  # required_if accepts null
         raise RaftError(f"usage={params['usage']} needs both ca_cert and ca_key; nothing was changed")
+    if params["usage"] == "ca" and not os.path.exists(params["privatekey_path"]):
+        _ephemeral.check(params["privatekey_path"], allow_ephemeral=True)
     place = certificate.CertificatePaths(params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or "")
     wanted = certificate.CertificateSpec(
         usage=params["usage"],

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, x509
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._pki.rotation import FINISH, Rotation
+from ansible_collections.holdfast.raft.plugins.module_utils._pki.rotation import BEGIN, FINISH, Rotation
 
 RESERVED = re.compile(r"ca|ca-next|client-.*|\..*|.*/.*", re.DOTALL)  # names that a host cannot have
 SPEC: dict[str, dict[str, t.Any]] = {
@@ -76,6 +76,8 @@ def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
         if predicted["changed"]:
             _ephemeral.check(params["path"], False)
         return predicted
+    if params["ca_rotation"] == BEGIN or not os.path.exists(os.path.join(params["path"], "ca.pem")):
+        _ephemeral.check(params["path"], params["allow_ephemeral"])  # Only a CA's key is irreplaceable.
     return _keep(params, check_mode)
 
 

@@ -22,7 +22,6 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files
-from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     call,
@@ -63,7 +62,7 @@ class FileKeyStore:
         Raises KeyStoreError if another run holds the lock. If the lock file cannot be created, keys cannot be stored either, which
         `prepare` reports if it is called.
         """
-        if change and self._is_ephemeral():
+        if change and self._location_error():
             return
         try:
             if change:
@@ -131,8 +130,8 @@ class FileKeyStore:
 
         Takes the lock if necessary. Raises KeyStoreError if the keys could not be stored.
         """
-        if self._is_ephemeral():
-            raise KeyStoreError(self._ephemeral())
+        if error := self._location_error():
+            raise KeyStoreError(error)
         try:
             if not self._exclusive:
                 os.makedirs(self._directory, mode=0o700, exist_ok=True)
@@ -194,8 +193,8 @@ class FileKeyStore:
 
     def obstacle(self) -> str:
         """Return the reason why a new cluster's unseal keys could not be stored in this file, or "" if none is found. Changes nothing."""
-        if self._is_ephemeral():
-            return self._ephemeral()
+        if error := self._location_error():
+            return error
         if shares_in(self.read()):
             owners = f"those of {', '.join(self.servers())}" if self.servers() else "maybe those of another cluster"
             return (
@@ -227,11 +226,9 @@ class FileKeyStore:
         """Return the error message for a key file that exists but holds no unseal keys. It may be damaged, so it is never overwritten."""
         return f"{self.path} {fault_of(_bytes(self.path), 'unseal keys')}: restore it, or move it away if it is no longer needed"
 
-    def _ephemeral(self) -> str:
-        return _ephemeral.fault(self.path, "use shares_command (in the playbooks: holdfast_shares_command)")
-
-    def _is_ephemeral(self) -> bool:
-        return not self._allow_ephemeral and in_execution_environment() and _ephemeral.is_ephemeral(self.path)
+    def _location_error(self) -> str:
+        way_out = "use shares_command (in the playbooks: holdfast_shares_command)"
+        return _ephemeral.write_error(self.path, self._allow_ephemeral, way_out)
 
     def _holds_pending(self) -> bool:
         """Return whether `PATH.pending` is still the file that `prepare` created for the unseal keys, and was not removed or replaced."""

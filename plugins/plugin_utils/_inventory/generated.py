@@ -27,7 +27,10 @@ class GeneratedFiles:
         sys.addaudithook(self._observe)
 
     def paths(self) -> set[str]:
-        return set(filter(os.path.isfile, self._opened)) | (_in_default_homes() - self._before)
+        return self.by_password_lookup() | (_in_default_homes() - self._before)
+
+    def by_password_lookup(self) -> set[str]:
+        return set(filter(os.path.isfile, self._opened))
 
     def _observe(self, event: str, arguments: tuple[t.Any, ...]) -> None:
         if event != "open" or isinstance(arguments[0], int) or not arguments[2] & os.O_CREAT or os.path.exists(arguments[0]):

@@ -9,15 +9,19 @@ from __future__ import annotations
 import dataclasses
 import filecmp
 import glob
+import itertools
 import os
+import pathlib
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _installed
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 
 DEFAULT_HOMES = "~/.holdfast"
+PLAYBOOKS = pathlib.Path(__file__).resolve().parents[3] / "playbooks"
+PLAYBOOK_DIRS = (PLAYBOOKS / "steps", PLAYBOOKS)  # The values of playbook_dir in our plays.
 
 Environment = t.Mapping[str, str]
 
@@ -39,8 +43,8 @@ class Keys:
     @classmethod
     def of(cls, given: RunVariables, directory: str, environment: Environment) -> Keys:
         command = given.argv("holdfast_shares_command")
-        file = "" if command else given.path("holdfast_shares_file", f"{directory}/init.json")
-        token_file, token_command = given.path("holdfast_token_file"), given.argv("holdfast_token_command")
+        file = "" if command else _existing(given.path("holdfast_shares_file", f"{directory}/init.json"))
+        token_file, token_command = _existing(given.path("holdfast_token_file")), given.argv("holdfast_token_command")
         if token_file or token_command or given.text("holdfast_token") or _client_variable(environment, "TOKEN"):
             return cls(file, command, token_file, token_command, apart=True)
         return cls(file, command, file, command, apart=False)
@@ -88,7 +92,7 @@ class Certificates:
         used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If the controller lacks the cluster's CA file,
         BAO_CACERT or VAULT_CACERT is used.
         """
-        directory = given.path("holdfast_pki_dir", f"{home}/pki")
+        directory = _existing(given.path("holdfast_pki_dir", f"{home}/pki"))
         kept, injected, own = given.flag("holdfast_pki", ours), _client_variable(environment, "CACERT"), f"{directory}/ca.pem"
         default = own if kept or injected or os.path.isfile(own) else ""
         ca = given.path("holdfast_ca_cert", default) if kept or not given.has("holdfast_ca_cert") else given.path("holdfast_ca_cert")
@@ -117,7 +121,7 @@ class ControllerPaths:
     def of(cls, given: RunVariables, name: str, ours: bool, environment: Environment) -> ControllerPaths:
         """Derive the paths of the cluster `name` from the run's variables."""
         home = home_of(given, name)
-        secrets = given.path("holdfast_secrets_dir", f"{home}/secrets")
+        secrets = _existing(given.path("holdfast_secrets_dir", f"{home}/secrets"))
         keys, state = Keys.of(given, secrets, environment), given.path("holdfast_state_dir")
         snapshots = given.path("holdfast_snapshot_dir", f"{home}/snapshots")
         return cls(
@@ -182,7 +186,31 @@ class ControllerPaths:
 
 def home_of(given: RunVariables, name: str) -> str:
     """Return the directory of the cluster `name` on the controller."""
-    return given.path("holdfast_home", f"{DEFAULT_HOMES}/{name}")
+    return _existing(given.path("holdfast_home", f"{DEFAULT_HOMES}/{name}"))
+
+
+def playbook_dir_variants(path: str) -> list[str]:
+    """Return `path`, and the paths in this collection that it stands for in our other plays if it uses playbook_dir."""
+    if not _may_use_playbook_dir(path):
+        return [path]
+    variants = []
+    for playbook_dir, other_dir in itertools.permutations(PLAYBOOK_DIRS):
+        relative = os.path.relpath(os.path.realpath(path), playbook_dir)
+        variants.append(os.path.normpath(other_dir / relative))
+    return [path, *filter(_may_use_playbook_dir, variants)]
+
+
+def _may_use_playbook_dir(path: str) -> bool:
+    """Return whether a path is in this collection. A clone has files of its own, so only its playbooks count."""
+    if not path:
+        return False
+    is_below_playbooks = pathlib.Path(os.path.realpath(path)).is_relative_to(PLAYBOOKS)
+    return is_below_playbooks or _installed.collection_of(path) == str(PLAYBOOKS.parent)
+
+
+def _existing(path: str) -> str:
+    """Return the variant of `path` that exists, so that all playbooks find the keys that one stored below playbook_dir."""
+    return next(filter(os.path.exists, playbook_dir_variants(path)), path)
 
 
 def _old_keys(parents: t.Sequence[str], state: str) -> str:

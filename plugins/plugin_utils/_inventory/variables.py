@@ -37,7 +37,8 @@ SETTINGS = {
     # The cluster
     "holdfast_group": Setting(
         "str",
-        "The inventory group of the cluster's servers. Set it only with `-e`. If the group holdfast has no hosts and exactly one of "
+        "The inventory group of the cluster's servers. Set it with `-e` or in the `vars` of `import_playbook`, or make your group a "
+        "child of holdfast instead. If the group holdfast has no hosts and exactly one of "
         "openbao and vault has, that group is used.",
         default="holdfast",
     ),

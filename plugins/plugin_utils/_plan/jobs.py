@@ -59,7 +59,7 @@ def check_home(plan: Plan, run_module: RunModule) -> None:
                 f"{paths.home} belongs to another cluster: {mark.name}, at {', '.join(mark.servers)}. Nothing was changed. Give each "
                 f"cluster its own holdfast_home. If this cluster replaces that one, {ADOPT}"
             )
-    elif plan.playbook not in READING and not plan.foreign(installs=True) and _is_empty(plan) and _exists(plan, run_module):
+    elif plan.playbook not in READING and not plan.foreign(installs=True) and _is_empty(plan) and cluster_exists(plan, run_module):
         raise RaftError(
             f"{paths.home} has none of the files of the cluster {plan.name}, which has been built already. The job may run on another "
             "execution node, or with another volume. Nothing was changed. Mount the same directory into every job, or copy the files "
@@ -83,7 +83,7 @@ def mark_home(plan: Plan, run_module: RunModule) -> None:
 def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
     """Raise RaftError if the inventory's lookups have `created` files that end with the job, unless a throw-away cluster is built."""
     lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook not in NOT_APPLYING else []
-    if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or _exists(plan, run_module)):
+    if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or cluster_exists(plan, run_module)):
         raise RaftError(
             f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is thrown away after the "
             "job. Nobody would know that secret. Nothing was changed. Let the lookup write below a mounted holdfast_home"
@@ -111,7 +111,7 @@ def _is_empty(plan: Plan) -> bool:
     return not any(map(persists, places))
 
 
-def _exists(plan: Plan, run_module: RunModule) -> bool:
+def cluster_exists(plan: Plan, run_module: RunModule) -> bool:
     """Return whether the cluster has been initialized. A stopped server counts once its host has been inspected."""
     return _has_data(plan) or _is_initialized(_nodes(plan.api()["url"], run_module))
 

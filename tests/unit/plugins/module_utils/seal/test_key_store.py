@@ -10,6 +10,7 @@ import stat
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in
@@ -20,7 +21,7 @@ ANSWER = json.dumps({"keys": ["aa", "bb"], "keys_base64": ["qg==", "uw=="], "roo
 
 @pytest.fixture(autouse=True)
 def outside(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(key_store, "in_execution_environment", lambda: False)
+    monkeypatch.setattr(_ephemeral, "in_execution_environment", lambda: False)
 
 
 def test_the_file_store_writes_a_private_file(tmp_path: pathlib.Path) -> None:
@@ -160,7 +161,7 @@ def test_a_full_disk_is_seen_before_the_init(tmp_path: pathlib.Path, monkeypatch
 def test_refused_inside_an_execution_environment(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
-    assert key_store.in_execution_environment()
+    assert _ephemeral.in_execution_environment()
     with pytest.raises(KeyStoreError, match="execution environment"):
         FileKeyStore(str(tmp_path / "init.json")).prepare()
     FileKeyStore(str(tmp_path / "init.json"), allow_ephemeral=True).prepare()

@@ -1,0 +1,85 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks of a playbook's variables that need them as Ansible has them, before they are templated."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import typing as t
+
+from ansible.parsing.dataloader import DataLoader
+from ansible.utils.vars import load_extra_vars
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.invocation import read_invocation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unseen import UnseenVariables, import_warnings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+
+
+@dataclasses.dataclass(frozen=True)
+class TaskVariables:
+    """The untemplated variables of a planning task. `import_variables` are the `vars` of the playbook's import."""
+
+    values: Variables
+    import_variables: Variables
+    loader: DataLoader
+    templar: t.Any
+    warn: t.Callable[[str], None]
+
+    def check(self, plan: Plan) -> None:
+        """Warn about ignored variables. Raise RaftError if one is invalid, or cannot be templated for a host of the play."""
+        run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
+        if errors := cut_value_errors() or variable_errors(run_variables):
+            raise RaftError(f"{'; '.join(errors)}. Nothing was changed")
+        for warning in import_warnings(self.import_variables):
+            self.warn(warning)
+        # A direct call has no playbook of the user's, but a site.yml in the working directory would get these variables.
+        directories = read_invocation(self.loader).directories or [os.getcwd()]
+        if warning := self._unseen(plan, directories).message(self._inventory_dir):
+            self.warn(warning)
+
+        names = used_by(plan.playbook)
+        if plan.rotates_seal_key:
+            names |= used_by("build")
+        if plan.playbook not in jobs.CONFIGURING:  # A secret that it generates must not stop a recovery.
+            names -= {"holdfast_config"}
+        for host, variables in self._of_hosts(plan.play_hosts):
+            for warning in ignored_variable_warnings(variables):
+                self.warn(warning)
+            check_templates(self.templar, host, variables, names)
+
+    def unseen_settings(self, plan: Plan) -> str:
+        """Describe the settings beside the user's playbooks that this playbook does not get, or return an empty string."""
+        unseen = self._unseen(plan, read_invocation(self.loader).directories)
+        return unseen.message(self._inventory_dir) if unseen.has_settings else ""
+
+    @property
+    def _inventory_dir(self) -> str:
+        return str(self.values.get("inventory_dir") or "the inventory's directory")
+
+    def _unseen(self, plan: Plan, directories: t.Iterable[str]) -> UnseenVariables:
+        hosts = list(plan.play_hosts)
+        if plan.playbook == "migrate":
+            hosts += plan.groups.get(plan.variables.text("holdfast_migrate_from"), ())
+        unseen = UnseenVariables(self.loader, self.values["hostvars"], self.import_variables)
+        for directory in directories:
+            unseen.search(directory, hosts)
+        return unseen
+
+    def _of_hosts(self, hosts: t.Iterable[str]) -> t.Iterator[tuple[str, Variables]]:
+        """Yield each host with its variables and the play's. The task itself receives only those of the first host."""
+        first_host = self.values["inventory_hostname"]
+        hostvars = self.values["hostvars"]
+        of_first_host = hostvars.raw_get(first_host)
+        of_play = {name: value for name, value in self.values.items() if name not in of_first_host}
+        for host in hosts:
+            yield host, self.values if host == first_host else {**of_play, **hostvars.raw_get(host)}

@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the playbooks in a user's site.yml, with the collection installed by ansible-galaxy."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tools.release import artefact
+
+pytestmark = pytest.mark.slow
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PLAYBOOKS = sorted(path.stem for path in (ROOT / "playbooks").glob("*.yml"))
+WEB_PLAY = {"hosts": "web", "gather_facts": False, "tags": "web", "tasks": [{"debug": {"msg": "the web play ran"}}]}
+
+
+class Repository:
+    """A user's repository with a web host and one local server."""
+
+    def __init__(self, directory, collections, archive):
+        self.directory = directory
+        self.collection = collections / "ansible_collections/holdfast/raft"
+        self._variables = {"holdfast_local_dir": str(directory / "cluster"), "holdfast_node_archive": archive}
+        self.write("ansible.cfg", f"[defaults]\ninventory = inventory/hosts.yml\ncollections_path = {collections}\nnocolor = true\n")
+        self.set_variables()
+
+    def write(self, name, content):
+        path = self.directory / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(content if isinstance(content, str) else json.dumps(content))
+
+    def set_variables(self, **variables):
+        local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+        cluster = {"hosts": {"n1": {}}, "vars": {**self._variables, **variables}}
+        self.write("inventory/hosts.yml", {"all": {"vars": local}, "web": {"hosts": {"web1": {}}}, "holdfast": cluster})
+
+    def shell(self, command, fails=False):
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")}
+        environment["PATH"] = f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}"
+        environment["ANSIBLE_HOME"] = str(self.directory / ".ansible")
+        done = subprocess.run(
+            ["sh", "-c", command],
+            cwd=self.directory,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        output = done.stdout + done.stderr
+        assert bool(done.returncode) is fails, output
+        return output
+
+    def site(self, *playbooks, options="", fails=False, **keywords):
+        """Run a site.yml that imports these playbooks before a play of its own, and return the output."""
+        self.write("site.yml", [*({"import_playbook": f"holdfast.raft.{name}", **keywords} for name in playbooks), WEB_PLAY])
+        return self.shell(f"ansible-playbook site.yml {options}", fails)
+
+    def search_collection(self, finds_files):
+        """Run the command with which the upgrade instructions begin."""
+        instructions = (ROOT / "docs/restart-and-upgrade.md").read_text().partition("## Update the collection")[2]
+        return self.shell(re.search(r"```console\n(.+)\n", instructions)[1], fails=finds_files)
+
+
+@pytest.fixture(scope="module")
+def installation(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("installation")
+    package = artefact.build(ROOT, directory, wheels=False)
+    Repository(directory, directory / "collections", "").shell(f"ansible-galaxy collection install --offline {package.name}")
+    return directory / "collections"
+
+
+@pytest.fixture
+def repository(tmp_path, installation, archive):
+    repository = Repository(tmp_path / "repository", shutil.copytree(installation, tmp_path / "collections"), archive)
+    yield repository
+    if (repository.directory / "cluster/run").exists():
+        repository.shell("ansible-playbook holdfast.raft.clean -e holdfast_clean=holdfast")
+
+
+@pytest.mark.parametrize(
+    ("options", "keywords"),
+    [
+        ("--limit web", {}),
+        ("--tags web -e holdfast_forc=true", {}),
+        ("", {"when": "false"}),
+        ("-e holdfast_group=absent", {}),
+    ],
+    ids=["limit", "tags", "condition", "no group"],
+)
+def test_the_users_plays_run_when_ours_have_nothing_to_do(repository, options, keywords):
+    output = repository.site(*PLAYBOOKS, options=options, **keywords)
+    assert "the web play ran" in output
+    assert "ok: [n1]" not in output
+    assert ("are skipped, because" in output) is ("absent" in options)
+
+
+def test_a_job_that_would_do_nothing_still_fails(repository):
+    output = repository.shell(f"ansible-playbook '{ROOT}/awx/snapshot.yml' --limit web", fails=True)
+    assert "--limit web leaves no host" in output
+
+
+def test_bad_variables_stop_an_imported_playbook(repository):
+    assert "did you mean holdfast_force?" in repository.site("unseal", vars={"holdfast_forc": True}, fails=True)
+    cut_value = "-e holdfast_release='openbao 2.6.2'"
+    assert "-e has cut the value of holdfast_release" in repository.site("build", options=cut_value, fails=True)
+    assert "-e has cut the value of holdfast_release" in repository.shell(f"ansible-playbook holdfast.raft.build {cut_value}", fails=True)
+    repository.write("own.yml", [{"hosts": "n1", "gather_facts": False, "roles": ["holdfast.raft.holdfast_node"]}])
+    assert "-e has cut the value" in repository.shell(f"ansible-playbook own.yml --check {cut_value}", fails=True)
+
+
+@pytest.mark.parametrize("lookup", ["file", "template"])
+def test_a_failed_lookup_names_its_entry_and_file(repository, lookup):
+    policy = {"path": "sys/policies/acl/web", "data": {"policy": f"planted {{{{ lookup('{lookup}', 'policies/web.hcl') }}}}"}}
+    repository.set_variables(holdfast_config="{{ policies }}", policies=[{"path": "sys/mounts/kv"}, policy])
+    output = repository.site("configure", fails=True)
+    assert "cannot read the file policies/web.hcl" in output
+    assert "policies, entry 2 (sys/policies/acl/web), field data, field policy" in output
+    assert "inventory_dir" in output
+    assert "planted" not in output
+
+
+def test_no_password_is_generated_inside_the_collection(repository):
+    user = {"path": "auth/userpass/users/ada", "write_only": {"password": "{{ lookup('password', 'ada.password') }}"}}
+    repository.set_variables(holdfast_config=[user])
+    assert "ada.password inside an installed collection" in repository.site("build", fails=True)
+    repository.search_collection(finds_files=False)
+
+
+def test_misplaced_keys_and_settings_stop_a_new_cluster_but_not_an_existing_one(repository):
+    misplaced = {"holdfast_shares_file": "{{ playbook_dir }}/secrets/init.json"}
+    repository.set_variables(**misplaced)
+    assert "{{ inventory_dir }}/secrets/init.json" in repository.site("build", fails=True)
+    repository.set_variables()
+    repository.write("group_vars/holdfast.yml", {"holdfast_secret_shares": 7})
+    assert "A new cluster is not built without them" in repository.site("build", fails=True)
+    assert not (repository.directory / "cluster").exists()
+
+    link = repository.directory / "inventory/group_vars"
+    link.symlink_to("../group_vars")
+    assert "cannot see" not in repository.site("build", tags="vault", options="--tags vault")
+    assert len(json.loads((repository.directory / "cluster/secrets/init.json").read_text())["keys"]) == 7
+    repository.search_collection(finds_files=False)
+
+    # Version 0.4.0 stored the keys here.
+    shutil.move(repository.directory / "cluster/secrets", repository.collection / "playbooks/steps")
+    repository.set_variables(**misplaced)
+    link.unlink()
+    assert "playbooks/steps/secrets/init.json" in repository.search_collection(finds_files=True)
+    output = repository.site("seal", "unseal", "build")
+    assert "unseal keys: proven" in output
+    assert "cannot see holdfast_secret_shares" in output
+
+    repository.shell(re.search(r"^\(umask.*", output, re.MULTILINE)[0])
+    repository.set_variables(holdfast_shares_file="{{ inventory_dir }}/secrets/init.json")
+    assert "installed collection" not in repository.site("seal", "unseal")
