@@ -86,6 +86,7 @@ plugin_routing:
     raft_bootstrap:
       action_plugin: holdfast.raft.raft_info
     raft_certificate:
+      action_plugin: holdfast.raft.holdfast_pki
       deprecation:
         removal_date: '9999-12-31'
         warning_text: >-

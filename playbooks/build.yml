@@ -43,12 +43,9 @@
     # The key must be stored before the servers are initialized, because nothing else can unseal them.
     - name: Generate the static seal key on the controller
       holdfast.raft.on_controller:
-        copy:
-          content: "{{ lookup('ansible.builtin.password', '/dev/null', length=64, chars=['0123456789abcdef']) }}"
+        seal_key:
           dest: "{{ holdfast_plan.seal_key }}"
-          mode: "0600"
-          force: false
-      no_log: true
+          like: "{{ holdfast_plan.api.shares_file }}"
       run_once: true
       when:
         - holdfast_plan.seal_key_due

@@ -25,20 +25,16 @@
 
         - name: Keep the current key as the previous one
           holdfast.raft.on_controller:
-            copy:
+            copy_key:
               src: "{{ holdfast_plan.seal_key }}"
               dest: "{{ holdfast_plan.previous_seal_key }}"
-              mode: "0600"
           when: not holdfast_plan.resumed
 
         - name: Write the new key
           holdfast.raft.on_controller:
-            copy:
-              content: "{{ lookup('ansible.builtin.password', '/dev/null', length=64, chars=['0123456789abcdef']) }}"
+            seal_key:
               dest: "{{ holdfast_plan.seal_key }}"
-              follow: true
-              mode: "0600"
-          no_log: true
+              force: true
           when: not holdfast_plan.resumed
 
 - name: Restart the servers with both seal keys, one by one

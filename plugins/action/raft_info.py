@@ -19,7 +19,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter, _forecast
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, use_controller, with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import (
+    can_serve_cipher,
+    serve_cipher,
+    with_decrypted_files,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 
 
@@ -38,15 +42,17 @@ class ActionModule(NormalAction):  # type: ignore[misc]
                     )
                 values = use_controller(self, values)
         is_local = self._connection.transport.rpartition(".")[2] == "local"
-        if is_local:
+        if is_local and not can_serve_cipher(self):
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         if self._task.check_mode and _forecast.is_users_play(values):
             self._task.args["forecast"] = _forecast.read()
-        result: Values = super().run(tmp, values)
+        with serve_cipher(self):
+            result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:
                 self._task.args["converter"] = _converter.install(RunVariables(Templated(values, self._templar.template)))
-                result = super().run(tmp, values)
+                with serve_cipher(self):
+                    result = super().run(tmp, values)
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"
         if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan := values.get("holdfast_plan"), dict):

@@ -10,7 +10,6 @@ The values stay in this process. A module would get them through a file.
 from __future__ import annotations
 
 import contextlib
-import os
 import resource
 import threading
 import time
@@ -29,7 +28,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items.live import L
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
 from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import MISSING
 from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import DECRYPTED, is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.modules.secret_recovery import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs as inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, with_api_defaults
@@ -138,9 +136,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         checked = ArgumentSpecValidator({**_module.connection(), **_module.authentication()}).validate(given)
         if checked.error_messages:
             raise RaftError(checked.error_messages[0])
-        file = checked.validated_parameters["token_file"]
-        if file and is_vault_encrypted(file):
-            DECRYPTED[os.path.realpath(file)] = vault_files.read(self._loader, file)
+        vault_files.use_passwords(self._loader)
         return types.SimpleNamespace(params=checked.validated_parameters, no_log_values=set())
 
     def _report(self, activity: str) -> None:

@@ -118,7 +118,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, ClusterView, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import fault_of, from_file, is_vault_encrypted, token_in, word
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import fault_of, from_file, token_in, word
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 
 Host = t.Dict[str, t.Any]
@@ -221,7 +221,8 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         token = self._option("token", "TOKEN")
         if self.get_option("token_file"):
             path = self.get_option("token_file")
-            content = vault_files.read(self.loader, path) if is_vault_encrypted(path) else from_file(path)
+            vault_files.use_passwords(self.loader)
+            content = from_file(path)
             token = token_in(content)
             if not token:
                 raise RaftError(f"{self.get_option('token_file')} {fault_of(content, 'token')}")

@@ -35,7 +35,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME, tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
-    DECRYPTED,
     damaged_line,
     fault_of,
     from_command,
@@ -46,6 +45,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     token_in,
     word,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import DECRYPTED
 
 try:
     from ansible.module_utils.secrets import register_secrets

@@ -42,6 +42,16 @@ options:
   pki:
     description: The arguments for M(holdfast.raft.holdfast_pki).
     type: dict
+  copy_key:
+    description: Copy the key file C(src) to C(dest). The copy is encrypted with Ansible Vault if either file was.
+    type: dict
+    version_added: 0.5.0
+  seal_key:
+    description:
+      - Generate a static seal key in C(dest). An existing one is replaced only with C(force).
+      - It is encrypted with Ansible Vault in the same way as the file that it replaces, or else as the file C(like).
+    type: dict
+    version_added: 0.5.0
 seealso:
   - module: holdfast.raft.cluster_plan
 """
@@ -61,7 +71,7 @@ RETURN = r"""
 
 from ansible.module_utils.basic import AnsibleModule
 
-SPEC = {name: {"type": "dict"} for name in ("command", "copy", "file", "pki")}
+SPEC = {name: {"type": "dict", "no_log": False} for name in ("command", "copy", "copy_key", "file", "pki", "seal_key")}
 
 
 def main() -> None:

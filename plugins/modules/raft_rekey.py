@@ -28,7 +28,8 @@ extends_documentation_fragment:
 options:
   shares_file:
     description: The file with the current keys, as saved by M(holdfast.raft.raft_bootstrap). The new keys are written to it. Its format,
-      other content and owner are preserved, and a symbolic link stays a link. A file that is encrypted with Ansible Vault is rejected.
+      other content and owner are preserved, and a symbolic link stays a link.
+      If it is encrypted with Ansible Vault, the new keys and the saved old ones are encrypted with the same vault ID.
     type: path
   shares_command:
     description: A command that stores the keys instead of a file, as in M(holdfast.raft.raft_bootstrap).

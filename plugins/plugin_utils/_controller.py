@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import PE
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import serve_cipher, use_passwords
 
 Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")
@@ -73,6 +73,7 @@ def use_controller(action: ActionBase, values: Values) -> Values:
     """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
     action._connection = action._shared_loader_obj.connection_loader.get("ansible.builtin.local", action._play_context, None)
     fork_modules(action)
+    use_passwords(action._loader)
     given = RunVariables(Templated(values, action._templar.template))
     if paths := given.names("holdfast_persistent_paths"):
         os.environ[PERSISTENT] = os.pathsep.join(map(absolute, paths))  # This process ends with the task.
@@ -93,8 +94,9 @@ def run_module(action: ActionBase, values: Values, module: str, tolerate: bool =
 
     Raise RaftError if the module fails, unless `tolerate` is true.
     """
-    given = with_decrypted_files(action._loader, {name: value for name, value in options.items() if value is not None})
-    found = action._execute_module(f"holdfast.raft.{module}", given, task_vars=values)
+    arguments = {name: value for name, value in options.items() if value is not None}
+    with serve_cipher(action):
+        found = action._execute_module(f"holdfast.raft.{module}", arguments, task_vars=values)
     if found.get("failed") and not tolerate:
         raise RaftError(str(found.get("msg") or f"the module {module} failed without a message"))
     return {name: value for name, value in found.items() if name != "invocation"}

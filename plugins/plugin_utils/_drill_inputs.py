@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._module import read_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import DECRYPTED, is_vault_encrypted, seal_key_in, share_bytes
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in, share_bytes
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
@@ -43,8 +43,7 @@ def keys(loader: t.Any, options: Values) -> Values:
     """Return the fields of an Order that hold keys. A failure is returned as `key_error`, because not every snapshot needs them."""
     try:
         file = options["shares_file"]
-        if file and is_vault_encrypted(file):
-            DECRYPTED[os.path.realpath(file)] = vault_files.read(loader, file)
+        vault_files.use_passwords(loader)
         shares = read_shares({"shares": None, "shares_file": file, "shares_command": options["shares_command"]})
         return {"shares": list({share_bytes(share): share for share in shares}.values()), "seal_keys": _seal_keys(loader, options)}
     except KeyStoreError as exc:

@@ -15,6 +15,7 @@ import time
 import typing as t
 
 import pytest
+from ansible.parsing.vault import VaultLib, VaultSecret
 from local_cluster import collections_path
 from single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal, until
 
@@ -24,6 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import unseal
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import metadata
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
@@ -204,8 +206,9 @@ def test_the_playbooks_name_the_keys_and_prove_them(tmp_path: pathlib.Path) -> N
 
 
 @pytest.mark.slow
-def test_a_key_file_encrypted_with_ansible_vault_works(tmp_path: pathlib.Path) -> None:
-    with SingleServer(HOLDFAST, tmp_path) as server:
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_a_key_file_encrypted_with_ansible_vault_works(program: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    with started(program, "shamir", tmp_path) as server:
         shares, plain = server.shares(), tmp_path / "plain.json"
         plain.write_text(json.dumps(json.loads(server.keys.read_text())))
         (tmp_path / "password").write_text("blue kettle")
@@ -220,13 +223,20 @@ def test_a_key_file_encrypted_with_ansible_vault_works(tmp_path: pathlib.Path) -
         assert not [secret for secret in (*shares, server.token) if secret in output]
         assert not server.request("GET", "sys/seal-status").json()["sealed"]
         server.unseal([])
-        assert "cannot be written back encrypted; nothing was changed" in server.play("rekey", password, fails=True)
         server.play("snapshot", password, holdfast_snapshot_file=tmp_path / "a.snap")
-        output = server.play(
-            "restore", password, fails=True, holdfast_snapshot_file=tmp_path / "a.snap", holdfast_restore_shares_file=plain
-        )
-        assert "which would replace it, is not" in output
+        with pytest.raises(ModuleFailed, match=r"cannot be encrypted.*nothing was changed"):
+            rekey(server, server.keys)
         assert (server.keys.read_bytes(), server.makes_a_root_token(shares)) == (encrypted, True)
+        with monkeypatch.context() as patch:
+            patch.setenv("HOLDFAST_FORK", "0")
+            output = server.play("rekey", password, "-vvv")
+        vault = VaultLib([("default", VaultSecret(b"blue kettle"))])
+        new_shares = shares_in(vault.decrypt(server.keys.read_bytes()))
+        assert [server.makes_a_root_token(keys) for keys in (shares, new_shares)] == [False, True]
+        assert not [secret for secret in (*shares, *new_shares, server.token, "blue kettle") if secret in output]
+        server.play("restore", password, holdfast_snapshot_file=tmp_path / "a.snap", holdfast_restore_shares_file=plain)
+        files = [server.keys, *sorted(tmp_path.glob("old-keys/*"))]
+        assert [shares_in(vault.decrypt(file.read_bytes())) for file in files] == [shares, shares, new_shares]
 
 
 @pytest.mark.parametrize(("seal", "stays_sealed"), [("shamir", False), ("static", True)])

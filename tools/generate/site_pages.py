@@ -78,6 +78,7 @@ NAVIGATION = {
         "docs/quorum-loss",
         "docs/migrate",
         "docs/seal",
+        "docs/keys-in-git",
         "docs/rekey",
         "docs/tls-certificates",
         "docs/tokens-and-policies",

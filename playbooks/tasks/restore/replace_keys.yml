@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # After a restore, only the snapshot's keys are valid. The replaced keys are saved first, because they open the backup.
-# Files are copied as they are, so a file that is encrypted with Ansible Vault stays encrypted.
+# A key file that is encrypted with Ansible Vault stays encrypted, and so does its saved copy.
 - name: Save the key file that is replaced
   holdfast.raft.on_controller:
     copy:
@@ -28,13 +28,9 @@
 
 - name: Keep the keys that are valid from now on, in the file
   holdfast.raft.on_controller:
-    copy:
+    copy_key:
       src: "{{ holdfast_plan.other_shares }}"
       dest: "{{ holdfast_plan.api.shares_file }}"
-      decrypt: false
-      follow: true
-      mode: "0600"
-  diff: false
   when: holdfast_plan.api.shares_file | length > 0
 
 - name: Keep the keys that are valid from now on, with the command

@@ -15,6 +15,7 @@ import ssl
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import plaintext_path
 
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
 HASHED = re.compile(r"[0-9a-f]{8}\.\d+")  # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
@@ -59,7 +60,8 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
         raise RaftError(f"{place} holds an encrypted key; give it without a passphrase: openssl pkey -in FILE -out NEW")
 
     try:
-        context.load_cert_chain(certificate, key, refuse)
+        with plaintext_path(certificate) as certificate_path, plaintext_path(key or certificate) as key_path:
+            context.load_cert_chain(certificate_path, key_path, refuse)
     except ssl.SSLError as exc:
         if not _has_certificates(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), certificate):
             reason = f"client_cert: {certificate} holds no certificate in PEM (text that begins with -----BEGIN CERTIFICATE-----)"

@@ -17,11 +17,11 @@ import os
 import re
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._files import write_credential
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509 as pki_x509
 from ansible_collections.holdfast.raft.plugins.module_utils._pki.x509 import issued_by, not_after, not_before
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import VAULT_HEADER
 
 try:
     from cryptography import x509
@@ -254,12 +254,14 @@ def _text(moment: datetime.datetime) -> str:
 def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, new_key: bool = False) -> None:
     """Issue a certificate. An existing key is reused unless `new_key` is set.
 
-    Each file is written atomically, and a new key gets mode 0600.
+    Each file is written atomically, and a new key gets mode 0600. It is encrypted if the old key or the CA's key is.
     """
     key = None if new_key else load_key(place.key)
     if key is None:
         key = ec.generate_private_key(ec.SECP256R1())
-        write_credential(os.path.realpath(place.key), _pem_of(key), 0o600)
+        # Other programs read a client's key, so one that the operator has left plain stays plain.
+        keeps_form = wanted.usage == "client" and os.path.exists(place.key)
+        _secret_files.write(place.key, _pem_of(key), like="" if keeps_form else place.ca_key)
     elif _exposed(place.key):
         _hide(place.key)
     if wanted.usage == "ca":
@@ -314,11 +316,6 @@ def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
     content = _content(path)
     if content is None:
         return None
-    if content.startswith(VAULT_HEADER):
-        raise KeyStoreError(
-            f"{path} is encrypted with Ansible Vault, which the keys of the collection's own CA cannot be. Run ansible-vault decrypt on it "
-            "for this run, and encrypt it again afterwards"
-        )
     try:
         key = serialization.load_pem_private_key(content, password=None)
     except (ValueError, TypeError, UnsupportedAlgorithm):
@@ -411,8 +408,8 @@ def _pem_of(key: ec.EllipticCurvePrivateKey) -> bytes:
 
 
 def _exposed(key: str) -> bool:
-    """Return whether a key file is readable by other users, or writable by anyone but its owner."""
-    return bool(os.stat(key).st_mode & EXPOSED)
+    """Return whether a plain key file is readable by other users, or writable by anyone but its owner."""
+    return bool(os.stat(key).st_mode & EXPOSED) and not _secret_files.is_encrypted(key)
 
 
 def _hide(key: str) -> None:
@@ -424,8 +421,7 @@ def _hide(key: str) -> None:
 
 def _content(path: str) -> bytes | None:
     try:
-        with open(path, "rb") as stream:
-            return stream.read()
+        return _secret_files.read(path)
     except FileNotFoundError:
         return None
     except OSError as exc:

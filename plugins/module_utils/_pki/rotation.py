@@ -13,6 +13,7 @@ import datetime
 import os
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._files import write_credential
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
@@ -55,7 +56,7 @@ class Rotation:
             if len(self._trusted()) > 1:
                 return []  # the new CA is already signing
             found.append("a next CA")
-            place = certificate.CertificatePaths(self._next, self._next_key, "", "")
+            place = certificate.CertificatePaths(self._next, self._next_key, "", self._key)
             # A key without a certificate is left over from an interrupted switch. It is the current CA's key, so do not reuse it.
             self._do(lambda: certificate.issue(place, self._wanted, now, new_key=True))
             if self._check_mode:
@@ -88,8 +89,7 @@ class Rotation:
         Its own files are deleted last, so that an interrupted switch can be repeated.
         """
         write_credential(self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644)
-        with open(self._next_key, "rb") as stream:
-            write_credential(self._key, stream.read(), 0o600)
+        _secret_files.copy(self._next_key, self._key)
         os.unlink(self._next)
         os.unlink(self._next_key)
 

@@ -13,7 +13,7 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, x509
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
@@ -84,6 +84,7 @@ def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
 def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
     directory = params["path"]
     asked = certificates(params)
+    _check_passwords(directory, ["ca-next", *(name for name, _spec in asked)])
     missing = not os.path.isdir(directory)
     if missing and not check_mode:
         os.makedirs(directory, 0o700)
@@ -116,6 +117,14 @@ def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
             issued.setdefault(f"{name}.pem", []).extend(reasons)
             diff.append({"before_header": file, "after_header": file, "before": before, "after": after})
     return {"changed": missing or bool(issued), "issued": issued, "diff": diff}
+
+
+def _check_passwords(directory: str, names: t.Iterable[str]) -> None:
+    """Raise KeyStoreError if one of these keys cannot be decrypted, so that a run never stops halfway for that."""
+    for name in names:
+        path = os.path.join(directory, f"{name}.key")
+        if _secret_files.is_encrypted(path):
+            _secret_files.read(path)
 
 
 def _outdated(

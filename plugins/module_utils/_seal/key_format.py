@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     ESCAPES,
     RECOVERY_KEY_FIELDS,
     UNSEAL_KEY_FIELDS,
+    json_span,
     share_bytes,
     shares_in,
 )
@@ -36,12 +37,14 @@ def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) ->
     codec = next((name for mark, name in BYTE_ORDER_MARKS if content.startswith(mark)), "utf-8")
     whole = content.decode(codec, "surrogateescape")
     text = whole.lstrip("\ufeff")
+    span = json_span(text) or slice(0, len(text))
     try:
-        document = json.loads(text)
+        document = json.loads(text[span])
     except ValueError:
         document = None
     if isinstance(document, (dict, list)):
-        new = _dumped_like(text, _in_json(document, shares, threshold))
+        dumped = _dumped_like(text[span], _in_json(document, shares, threshold))
+        new = text[: span.start] + dumped + text[span.stop :]
     else:
         new = _in_text(text, {share_bytes(share) for share in shares_in(content)} - {None}, shares, threshold)
     return (whole[: len(whole) - len(text)] + new).encode(codec, "surrogateescape")

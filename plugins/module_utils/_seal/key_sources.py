@@ -15,6 +15,7 @@ import re
 import subprocess
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 COMMAND_TIMEOUT = 60  # seconds
@@ -23,15 +24,16 @@ SHORTEST_SHARE = 16
 LIKE_SHARE = re.compile(r"(?=.*[0-9])(?=.*[A-Za-z])[A-Za-z0-9+/]{20,}={0,2}")
 NAMED = re.compile(r"^[A-Za-z_][A-Za-z0-9_]*=(?=[^=])|^[A-Za-z0-9]*_[A-Za-z0-9_]*=$")
 ESCAPES = re.compile(r"\x1b\[[0-9;?]*[ -/]*[@-~]")  # terminal colour codes, which script(1) and tmux save
-PRINTED = re.compile(r"^\s*(?:(Unseal|Recovery) Key \d+|Initial Root (Token)):\s*(\S+)\s*$", re.MULTILINE)
+KEY_LENGTHS = (32, 33)  # bytes of a cluster's only key, and of one share among several
+KEY_LABEL = re.compile(r"\b(Unseal|Recovery)\s+Key\s+(\d+)\s*(?:\([^)]*\)\s*)?:(.*)", re.IGNORECASE)
+ROOT_TOKEN = re.compile(r"(?im)^[^#\n]*?Initial Root Token:[ \t\xa0\"'`]*([^\s\"'`]+)|^[ \t]*root_token:[ \t\xa0\"']*([^\s\"']+)")
+PRINTED_COUNT = re.compile(r"initialized\s+with\s+(\d+)")
+JSON_OPENING = re.compile(r"^[ \t]*\{", re.MULTILINE)
+YAML_FIELD = re.compile(r"\s*(\w+):(.*)")
 
 # The field names of the keys in the response of `sys/init` and in the output of `operator init`.
 UNSEAL_KEY_FIELDS = ("keys_base64", "keys", "unseal_keys_b64", "unseal_keys_hex")
 RECOVERY_KEY_FIELDS = ("recovery_keys_base64", "recovery_keys", "recovery_keys_b64", "recovery_keys_hex")
-
-VAULT_HEADER = b"$ANSIBLE_VAULT;"
-# The decrypted content of Ansible Vault files, by path. Only the controller has the password, so it passes the content in.
-DECRYPTED: dict[str, bytes] = {}
 
 
 def share_bytes(share: str) -> bytes | None:
@@ -69,7 +71,9 @@ def shares_in(content: bytes | None) -> list[str]:
 def damaged_line(content: bytes | None) -> int:
     """Return the number of the first line with a word that looks like a key share but is invalid, or 0."""
     for number, line in enumerate(_text_of(content).splitlines(), 1):
-        if any(LIKE_SHARE.fullmatch(word) and not share_bytes(word) for word in _words(line)):
+        label = KEY_LABEL.search(line)
+        words = [word for word in _words(line.replace("{", " ")) if LIKE_SHARE.fullmatch(word)]
+        if not all(map(share_bytes, _labelled_key(label[3]) if label else words)):
             return number
     return 0
 
@@ -84,11 +88,12 @@ def _words(text: str) -> list[str]:
 
 def fault_of(content: bytes | None, wanted: str) -> str:
     """Return the phrase "contains no `wanted`" for an error message, with the reason if `content` is empty or invalid JSON."""
-    text = _text_of(content).strip()
-    reason = "" if text else " (it is empty)"
-    if text.startswith("{"):
+    text = _text_of(content)
+    reason = "" if text.strip() else " (it is empty)"
+    if opening := JSON_OPENING.search(text):
+        skipped_lines = "\n" * text.count("\n", 0, opening.start())
         try:
-            json.loads(text)
+            json.loads(skipped_lines + text[opening.start() :])
         except json.JSONDecodeError as exc:
             reason = f" (it is not valid JSON: line {exc.lineno}, column {exc.colno})"
     return f"contains no {wanted}{reason}"
@@ -121,33 +126,9 @@ def word(value: t.Any, what: str) -> str:
 def from_file(path: str) -> bytes:
     """Return the content of a key file or token file. Raises KeyStoreError if it cannot be read."""
     try:
-        with open(path, "rb") as stream:
-            return decrypted(path, stream.read())
+        return _secret_files.read(path)
     except OSError as exc:
         raise KeyStoreError(f"{path} cannot be read: {exc.strerror}") from exc
-
-
-def decrypted(path: str, content: bytes) -> bytes:
-    """Return a file's plaintext. Raises KeyStoreError if it is encrypted with Ansible Vault and the controller did not decrypt it."""
-    if not content.startswith(VAULT_HEADER):
-        return content
-    if os.path.realpath(path) not in DECRYPTED:
-        raise KeyStoreError(
-            f"{path} is encrypted with Ansible Vault and was not decrypted: give its password with --ask-vault-pass or "
-            "--vault-password-file, and run the task on the controller"
-        )
-    return DECRYPTED[os.path.realpath(path)]
-
-
-def is_vault_encrypted(path: str) -> bool:
-    """Return True for a file that is encrypted with Ansible Vault."""
-    try:
-        if not os.path.isfile(path):  # Reading from a pipe would consume its content.
-            return False
-        with open(path, "rb") as stream:
-            return stream.read(len(VAULT_HEADER)) == VAULT_HEADER
-    except OSError:
-        return False
 
 
 def saved_key_files(directories: t.Iterable[str], ending: str = "keys.json") -> list[str]:
@@ -176,24 +157,106 @@ def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
 
 
 def parsed(content: bytes | None) -> dict[str, t.Any] | None:
-    """Parse a JSON object, a JSON list of keys or the output of `operator init` into a dictionary. Return None for anything else."""
+    """Parse a JSON object, a JSON list of keys or any output of `operator init` into a dictionary, or return None."""
     text = _text_of(content)
     try:
         values = json.loads(text)
     except ValueError:
-        return _printed(text)
+        span = json_span(text)
+        if span is None:
+            return _printed(text) if KEY_LABEL.search(text) else _yaml(text) or _printed(text)
+        values = json.loads(text[span])
     if isinstance(values, list) and values and all(isinstance(value, str) for value in values):
         return {"keys_base64": values}
     return values if isinstance(values, dict) else None
 
 
+def json_span(text: str) -> slice | None:
+    """Find the JSON object with keys or a token among other lines. Return None unless there is exactly one."""
+    spans, end = [], 0
+    for opening in JSON_OPENING.finditer(text):
+        start = opening.end() - 1
+        if start < end:
+            continue
+        try:
+            document, end = json.JSONDecoder().raw_decode(text, start)
+        except ValueError:
+            return None
+        if any(document.get(name) for name in (*UNSEAL_KEY_FIELDS, *RECOVERY_KEY_FIELDS, "root_token", "auth")):
+            spans.append(slice(start, end))
+    return spans[0] if len(spans) == 1 else None
+
+
+def _yaml(text: str) -> dict[str, t.Any] | None:
+    """Parse the YAML of `operator init`. A host may have no YAML library."""
+    fields: dict[str, list[str]] = {}
+    name = ""
+    for line in text.splitlines():
+        value = line.partition("#")[0]
+        if field := YAML_FIELD.match(value):
+            name, value = field.groups()
+        if name in (*UNSEAL_KEY_FIELDS, *RECOVERY_KEY_FIELDS):
+            item = value.strip()
+            keys = _labelled_key(item[2:]) if item.startswith("- ") else _key_words(item)
+            fields.setdefault(name, []).extend(keys)
+        elif any(_length(word) == KEY_LENGTHS[1] for word in _key_words(value)):
+            return None  # These are notes, with keys under other names too.
+    return {**fields, "root_token": _root_token(text)} if any(fields.values()) else None
+
+
 def _printed(text: str) -> dict[str, t.Any] | None:
-    found: dict[str, list[str]] = {"Unseal": [], "Recovery": [], "Token": []}
-    for key, token, value in PRINTED.findall(text):
-        found[key or token].append(value)
-    if not any(found.values()):
+    """Parse the text of `operator init`, to which people may have added notes."""
+    lines = [line.strip() for line in text.splitlines() if not line.lstrip().startswith("#")]
+    labels = list(filter(None, map(KEY_LABEL.search, lines)))
+    unedited = [label for label in labels if label.start() == 0 and len(label[3].split()) == 1]
+    unedited_names = {label.group(1, 2) for label in unedited}
+    keys: dict[str, list[str]] = {"unseal": [], "recovery": []}
+    for label in labels:
+        if label in unedited or label.group(1, 2) not in unedited_names:  # Otherwise it is a note on a former key.
+            keys[label[1].lower()] += _labelled_key(label[3])
+    token = _root_token(text)
+    if not token and not any(keys.values()):
         return None
-    return {"keys_base64": found["Unseal"], "recovery_keys_base64": found["Recovery"], "root_token": "".join(found["Token"][:1])}
+    shares = keys["unseal" if keys["unseal"] or not keys["recovery"] else "recovery"]
+    count = PRINTED_COUNT.search(text)
+    if not count or len(shares) < int(count[1]):
+        shares += _unlabelled_keys(lines, shares)
+    return {"keys_base64": keys["unseal"], "recovery_keys_base64": keys["recovery"], "root_token": token}
+
+
+def _unlabelled_keys(lines: t.Sequence[str], labelled: t.Sequence[str]) -> list[str]:
+    """Return the keys whose label was reworded, or is on the line before. They have the length of the other keys."""
+    other_lines = [line for line in lines if not KEY_LABEL.search(line) and not ROOT_TOKEN.search(line)]
+    words = _key_words("\n".join(other_lines))
+    if not labelled:
+        return words
+    known = {share_bytes(share) for share in labelled}
+    return [word for word in words if 0 < _length(word) == _length(labelled[0]) and share_bytes(word) not in known]
+
+
+def _labelled_key(value: str) -> list[str]:
+    """Return the key in the text after a label, or [] for a mere note. A damaged key is returned as an invalid one."""
+    candidates = _key_words(value)
+    if keys := [word for word in candidates if _length(word) in KEY_LENGTHS]:
+        return keys[:1]
+    if candidates or len(value.split()) == 1:
+        return [value.strip().strip("\"'")]
+    return []
+
+
+def _key_words(text: str) -> list[str]:
+    """Return the words that are keys or look like damaged ones, whatever punctuation surrounds them."""
+    words = re.findall(r"(?<![\w.+/])[A-Za-z0-9+/]+={0,2}", text)
+    return [word for word in words if _length(word) in KEY_LENGTHS or LIKE_SHARE.fullmatch(word)]
+
+
+def _length(share: str) -> int:
+    return len(share_bytes(share) or b"")
+
+
+def _root_token(text: str) -> str:
+    match = ROOT_TOKEN.search(text)
+    return (match[1] or match[2]) if match else ""
 
 
 def _text_of(content: bytes | None) -> str:

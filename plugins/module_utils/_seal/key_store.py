@@ -21,11 +21,10 @@ import tempfile
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files, _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     call,
-    decrypted,
     fault_of,
     from_command,
     parsed,
@@ -92,7 +91,7 @@ class FileKeyStore:
 
         Does nothing without the exclusive lock. Raises KeyStoreError if the write fails.
         """
-        if not self._exclusive or self.servers() == list(servers):
+        if not self._exclusive or set(self.servers()) == set(servers):
             return
         content = "".join(f"{url}\n" for url in servers).encode()
         try:
@@ -380,8 +379,7 @@ def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStore
 
 def _bytes(path: str) -> bytes | None:
     try:
-        with open(path, "rb") as stream:
-            return decrypted(path, stream.read())
+        return _secret_files.read(path)
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as exc:

@@ -15,15 +15,14 @@ import os
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._files import write_credential
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import check_replaceable, replace_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     call,
     from_command,
     from_file,
-    is_vault_encrypted,
     saved_key_files,
     share_bytes,
     shares_in,
@@ -46,17 +45,18 @@ class KeyLocation:
         return (from_command(self._argv) or b"") if self._argv else from_file(self._path)
 
     def check_writable(self) -> None:
-        """Raise KeyStoreError if the file is encrypted with Ansible Vault, or its directory is not writable."""
+        """Raise KeyStoreError if the file's replacement could not be encrypted, or its directory is not writable."""
         if self._argv:
             return
-        if is_vault_encrypted(self._path):
-            raise KeyStoreError(
-                f"{self._path} is encrypted with Ansible Vault, and the new shares cannot be written back encrypted; nothing was "
-                "changed. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
-            )
+        if error := _secret_files.encryption_error(self._path):
+            raise KeyStoreError(f"{error}; nothing was changed")
         directory = os.path.dirname(os.path.realpath(self._path))
         if os.path.isdir(directory) and not os.access(directory, os.W_OK):
             raise KeyStoreError(f"the new key shares could not be stored, since {directory} cannot be written; nothing was changed")
+
+    def back_up(self, path: str, content: bytes) -> None:
+        """Save keys in the file `path`, which is encrypted if the key file is."""
+        _secret_files.write(path, content, like=self._path)
 
     def store(self, content: bytes) -> None:
         """Replace the content of the key file or key command. Raises KeyStoreError unless the new content reads back unchanged."""
@@ -75,7 +75,7 @@ def _rewrite(path: str, content: bytes) -> None:
         before = os.stat(target)
     except OSError as exc:
         raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
-    write_credential(target, content, 0o600)
+    _secret_files.write(target, content)
     with contextlib.suppress(OSError):  # On failure, the file stays private.
         os.chown(target, before.st_uid, before.st_gid)
         if not before.st_mode & 0o007:
@@ -146,6 +146,8 @@ def rekey(
     Raises RaftError. The old keys are then still valid, unless the message says otherwise.
     """
     saved = [path for path in saved_key_files([place, *earlier]) if os.path.basename(path).startswith(BEFORE)]
+    # The time in the name comes first, because git does not preserve modification times.
+    saved.sort(key=lambda path: os.path.basename(path).rpartition("-")[0])
     if not _plain(kept.read()):
         what = "recovery" if job.automatic else "unseal"
         raise KeyStoreError(
@@ -165,7 +167,7 @@ def rekey(
     nonce = job.begin({**wish, "require_verification": verified, "backup": not verified})
     before = os.path.join(place, f"{BEFORE}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{nonce[:8]}.keys.json")
     try:
-        write_credential(before, content, 0o600)
+        kept.back_up(before, content)
         answer = dict(job.give(_plain(content), nonce))
     except RaftError:
         _forget(job, nonce, before)

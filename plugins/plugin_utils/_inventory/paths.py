@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import dataclasses
-import filecmp
 import glob
 import itertools
 import os
@@ -17,6 +16,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _installed
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
+from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 
 DEFAULT_HOMES = "~/.holdfast"
@@ -225,8 +225,3 @@ def _old_keys(parents: t.Sequence[str], state: str) -> str:
 def _client_variable(environment: Environment, name: str) -> str:
     """Return the value of the environment variable BAO_<name> or VAULT_<name>."""
     return environment.get(f"BAO_{name}") or environment.get(f"VAULT_{name}") or ""
-
-
-def same_content(one: str, other: str) -> bool:
-    """Return True if both files exist and have the same bytes."""
-    return os.path.isfile(one) and os.path.isfile(other) and filecmp.cmp(one, other, shallow=False)

@@ -127,24 +127,3 @@ def next_steps(info: Info, run: Run, findings: t.Sequence[Finding], shell: Shell
         then = f" && {run.client} status" if run.client else f"   # then {clients} finds the cluster"
         steps.append(f". {shlex.quote(run.environment)}{then}")
     return steps
-
-
-def environment(url: str, ca_cert: str, token_command: t.Sequence[str], token_file: str, program: str, tls_server_name: str = "") -> str:
-    """Return a shell file that points Vault, OpenBao and holdfast clients at the cluster.
-
-    The file holds no secret, because it reads the token from the key store. `program` is the path of the servers' command, if this
-    machine has it.
-    """
-    values = {"ADDR": shlex.quote(url), **({"CACERT": shlex.quote(ca_cert)} if ca_cert else {})}
-    if tls_server_name:
-        values["TLS_SERVER_NAME"] = shlex.quote(tls_server_name)
-    if token_command or token_file:
-        kept = f"{shlex.join([*token_command, 'read'])} | " if token_command else ""
-        values["TOKEN"] = f"$({kept}python3 -c '{_READ}'{'' if token_command else f' < {shlex.quote(token_file)}'})"
-    text = "".join(f"BAO_{name}={value}\nVAULT_{name}=$BAO_{name}\nexport BAO_{name} VAULT_{name}\n" for name, value in values.items())
-    return f"# For a shell: . FILE\n{text}" + (f"PATH={shlex.quote(program.rpartition('/')[0])}:$PATH\n" if program else "")
-
-
-_READ = """import json, sys
-text = sys.stdin.read().strip()
-print(json.loads(text)["root_token"] if text.startswith("{") else text)"""

@@ -13,12 +13,11 @@ import glob
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
 from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
@@ -158,8 +157,8 @@ def check_seal_key_rotation(plan: Plan) -> str:
         reason = f"needs every server, and this run leaves out {', '.join(left_out)}. Run it without --limit and holdfast_remove"
     elif not os.path.isfile(plan.seal_key):
         reason = f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built the cluster"
-    elif is_vault_encrypted(plan.seal_key):
-        reason = f"cannot write {plan.seal_key} back encrypted. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
+    elif error := _secret_files.encryption_error(plan.seal_key) or _secret_files.encryption_error(plan.previous_seal_key):
+        reason = f"could not store the new key: {error}"
     elif fault := _ephemeral.fault(plan.seal_key):
         reason = f"would lose the new key: {fault}"
     else:
@@ -216,14 +215,12 @@ def check_new_key_storage(plan: Plan) -> str:
 
 
 def check_key_encryption(plan: Plan) -> str:
-    """Refuse to replace a key file that is encrypted with Ansible Vault by a plain one."""
-    present, other = plan.paths.keys.shares_file, plan.variables.path("holdfast_restore_shares_file")
-    if not other or not is_vault_encrypted(present) or is_vault_encrypted(other):
+    """Refuse to replace an encrypted key file by plain keys if this run could not encrypt them."""
+    replacement = plan.variables.path("holdfast_restore_shares_file")
+    if not replacement or _secret_files.is_encrypted(replacement):
         return ""
-    return (
-        f"{present} is encrypted with Ansible Vault, and {other}, which would replace it, is not. Nothing was restored. Encrypt it "
-        "first, with ansible-vault encrypt"
-    )
+    error = _secret_files.encryption_error(plan.paths.keys.shares_file)
+    return f"{error}. Nothing was restored" if error else ""
 
 
 def check_old_keys_directory(plan: Plan) -> str:

@@ -11,7 +11,7 @@ import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice import LATEST
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import same_content
+from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given

@@ -24,9 +24,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, is_vault_encrypted
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, shell_file, summary
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import (
     gather,
     missing_files,
@@ -215,27 +215,22 @@ def _has_ui(plan: Plan) -> bool:
 def _client(plan: Plan, product: Product) -> str:
     """Return the product's command if this machine has it, or an empty string. For holdfast, bao and vault also serve."""
     names = [kind.program for kind in KINDS.values()] if product == HOLDFAST else [product.program]
-    return product.program if _program(plan, product) else next(filter(shutil.which, names), "")
+    return product.program if os.path.isfile(_program(plan, product)) else next(filter(shutil.which, names), "")
 
 
 def _program(plan: Plan, product: Product) -> str:
-    """Return the path of the product's command if the playbooks have installed it on this machine, or an empty string."""
-    path = f"{plan.variables.path('holdfast_node_prefix', f'/opt/{product.word}')}/current/bin/{product.program}"
-    return path if os.path.isfile(path) else ""
+    """Return the path that the product's command has if the playbooks have installed it on this machine."""
+    return f"{plan.variables.path('holdfast_node_prefix', f'/opt/{product.word}')}/current/bin/{product.program}"
 
 
 def _shell(plan: Plan, earlier: PlanResult, product: Product) -> str:
     """Return the content of the shell file, or an empty string if the file is up to date."""
     api = earlier["api"]
-    token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
-    text = summary.environment(
-        api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan, product), api.get("tls_server_name", "")
-    )
-    try:
-        with open(plan.paths.environment, encoding="utf-8") as stream:
-            return "" if stream.read() == text else text
-    except OSError:
-        return text
+    render = functools.partial(shell_file.render, plan.paths.home, program=_program(plan, product))
+    texts = [render(api)]
+    if not api["token_file"] and not api["token_command"]:  # This run has its own token, maybe from that very file.
+        texts.append(render({**api, "token_file": api["shares_file"], "token_command": api["shares_command"]}))
+    return "" if any(shell_file.is_current(plan.paths.environment, text) for text in texts) else texts[0]
 
 
 def _workflow_stats(info: ModuleResult) -> ModuleResult:

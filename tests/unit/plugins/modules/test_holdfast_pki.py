@@ -244,6 +244,6 @@ def test_symlinked_and_encrypted_keys_are_respected(tmp_path: pathlib.Path) -> N
     run_module(holdfast_pki.main, {**options, "new_keys": True, "older_than": 0})
     assert (link.is_symlink(), real.read_text() == old) == (True, False)
     ca_key.write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
-    with pytest.raises(ModuleFailed, match="Run ansible-vault decrypt on it"):
+    with pytest.raises(ModuleFailed, match="is encrypted with Ansible Vault and cannot be decrypted"):
         run_module(holdfast_pki.main, options)
     assert ca_key.read_text().startswith("$ANSIBLE_VAULT")

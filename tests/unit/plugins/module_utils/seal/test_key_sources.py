@@ -7,8 +7,10 @@ import json
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import replace_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     damaged_line,
+    fault_of,
     from_command,
     from_file,
     share_bytes,
@@ -69,6 +71,48 @@ def test_keys_are_read_in_common_formats(form: str, encoding: str) -> None:
     found = shares_in(KEPT[form].encode(encoding))
     assert [share_bytes(share) for share in found] == [share_bytes(share) for share in SHARES]
     assert damaged_line(KEPT[form].encode(encoding)) == 0
+
+
+A, B, C = SHARES
+KUBECTL = 'Defaulted container "vault" out of: vault, init\n'
+INIT_JSON = json.dumps({"unseal_keys_b64": SHARES, "root_token": "s.root"}, indent=2)
+TOKEN_LINE = "\nInitial Root Token: s.root (revoke it)\n"
+HEX_ITEMS = "".join(f"- {base64.b64decode(key).hex()}\n" for key in SHARES)
+EDITED = {
+    "notes": f"Unseal Key 1: {A} (safe A)\nUnseal Key 2: {B}\nUnseal Key 3: {C}, Eva # away{TOKEN_LINE}",
+    "other labels": f"- Unseal Key 1 (Ann): `{A}`\nunseal key 2: {B}\nEva: {C}{TOKEN_LINE}",
+    "wrapped": f"Unseal Key 1:\n{A}\nUnseal Key 2:\n{B}\nUnseal Key 3:\n{C}{TOKEN_LINE}",
+    "one handed out": f"Unseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\nUnseal Key 4: with Bob{TOKEN_LINE}",
+    "kubectl": f'{KUBECTL}{{"level": "info"}}\n{INIT_JSON}\nConnection closed.\n',
+    "YAML": f"{KUBECTL}recovery_keys_b64: []\nroot_token: s.root\nunseal_keys_b64:\n- {A} # Ann\n- '{B}'\n- {C}\n"
+    f"unseal_keys_hex:\n{HEX_ITEMS}unseal_shares: 3\n",
+    "like YAML": f"keys: {A}, {B}\nEva: {C}\nroot_token: s.root\n",
+    "flow YAML": f'keys_base64: [{A}, {B},\n  {C}]\nroot_token:\xa0"s.root"\n',
+}
+
+
+@pytest.mark.parametrize("form", EDITED)
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_an_edited_file_is_read_whole_and_can_be_rekeyed(form: str, encoding: str) -> None:
+    content = EDITED[form].encode(encoding)
+    assert (shares_in(content), token_in(content)) == (SHARES, "s.root")
+    new_keys = [bytes([number]) * 33 for number in (201, 202, 203)]
+    replaced = replace_shares(content, new_keys, 2)
+    assert list(map(share_bytes, shares_in(replaced))) == new_keys
+    assert replace_shares(replaced, list(map(base64.b64decode, SHARES)), 2) == content
+
+
+@pytest.mark.parametrize("value", [f"{B[:-3]} (safe B)", f"{B[:24]} {B[24:]}", "lost"])
+def test_the_line_of_a_damaged_printed_key_is_named(value: str) -> None:
+    content = f"Unseal Key 1: {A}\nUnseal Key 2: {value}\n".encode()
+    assert not all(map(share_bytes, shares_in(content)))
+    assert damaged_line(content) == 2
+
+
+@pytest.mark.parametrize(("text", "line"), [(KUBECTL + INIT_JSON[:40], 4), (f"{INIT_JSON}\n{INIT_JSON}", 9)])
+def test_the_line_of_incomplete_or_repeated_json_is_named(text: str, line: int) -> None:
+    assert not shares_in(text.encode())
+    assert f"line {line}," in fault_of(text.encode(), "unseal keys")
 
 
 def test_a_truncated_key_is_reported() -> None:

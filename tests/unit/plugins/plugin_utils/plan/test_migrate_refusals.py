@@ -49,7 +49,7 @@ def test_the_inventory_is_checked(tmp_path: pathlib.Path, of_old: dict[str, t.An
 
 def test_encrypted_keys_are_not_replaced_by_plain_ones(tmp_path: pathlib.Path) -> None:
     (tmp_path / "encrypted").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
-    assert "Encrypt it first" in rules.inventory_error(*both(tmp_path, holdfast_shares_file=f"{tmp_path}/encrypted"))
+    assert "cannot be encrypted" in rules.inventory_error(*both(tmp_path, holdfast_shares_file=f"{tmp_path}/encrypted"))
 
 
 @pytest.mark.parametrize("file", ["old/out-of-service", "new/out-of-service"])

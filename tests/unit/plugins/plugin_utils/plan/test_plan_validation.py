@@ -91,11 +91,11 @@ def test_the_newest_snapshot_is_named(tmp_path: pathlib.Path) -> None:
     assert first_error(plan("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(f"The newest here is {tmp_path}/holdfast-2.snap")
 
 
-def test_an_encrypted_seal_key_is_not_rotated(tmp_path: pathlib.Path) -> None:
+def test_an_encrypted_seal_key_is_not_rotated_without_its_password(tmp_path: pathlib.Path) -> None:
     (tmp_path / "seal.key").write_text("00" * 32)
     assert not first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
     (tmp_path / "seal.key").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
-    assert "back encrypted" in first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
+    assert "cannot be encrypted" in first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
 
 
 def test_every_playbook_has_its_rules() -> None:

@@ -12,7 +12,8 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.summary import Run, environment, lines, next_steps
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import shell_file
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.summary import Run, lines, next_steps
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import EMPTY, LOST, NO_LEADER, SEALED, STOPPED, URL, evidence
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
@@ -89,12 +90,32 @@ def test_the_shell_environment_file_works_and_has_no_secret(tmp_path: pathlib.Pa
     kept = tmp_path / "the keys' file"
     kept.write_text(content)
     for command, file in (((), str(kept)), (("sh", "-c", 'cat "$0"; test "$1" = read', str(kept)), "")):
-        text = environment(URLS[0], "/the ca.pem", command, file, "/opt/x/bin/holdfast")
+        api = {"url": URLS, "ca_cert": "/the ca.pem", "token_command": command, "token_file": file}
+        text = shell_file.render(str(tmp_path), api, "/bin/sh")
         assert "s.the" not in text
         (tmp_path / "env").write_text(text)
         shown = 'printf "%s|" "$BAO_ADDR" "$VAULT_ADDR" "$VAULT_CACERT" "$BAO_TOKEN" "$VAULT_TOKEN" "${PATH%%:*}"'
         done = subprocess.run(["sh", "-ec", f". '{tmp_path}/env'; {shown}"], capture_output=True, text=True, check=True)
-        assert done.stdout.split("|")[:6] == [URLS[0], URLS[0], "/the ca.pem", "s.the token", "s.the token", "/opt/x/bin"]
+        assert done.stdout.split("|")[:6] == [URLS[0], URLS[0], "/the ca.pem", "s.the token", "s.the token", "/bin"]
+
+
+@pytest.mark.parametrize("shell", ["sh", "bash"])
+def test_the_shell_environment_file_serves_another_clone(tmp_path: pathlib.Path, shell: str) -> None:
+    def render(clone: pathlib.Path) -> str:
+        api = {"url": URLS, "ca_cert": f"{clone}/home/ca.pem", "token_command": [], "token_file": f"{clone}/token"}
+        return shell_file.render(f"{clone}/home", api, "")
+
+    first, second = tmp_path / "first", tmp_path / "the second"
+    for name in (".git", "home"):
+        (first / name).mkdir(parents=True)
+    (first / "home/ca.pem").touch()
+    (first / "token").write_text("Unseal Key 1: qg==\nInitial Root Token: s.root (Ann)\n", encoding="utf-16")
+    (first / "home/env").write_text(render(first))
+    first.rename(second)
+    assert shell_file.is_current(f"{second}/home/env", render(second))
+    assert not shell_file.is_current(f"{second}/home/env", render(second).replace(URLS[0], URLS[1]))
+    script = '(. home/env; printf %s "$BAO_CACERT $BAO_TOKEN"); true'
+    assert subprocess.check_output([shell, "-euc", script], cwd=second, text=True) == f"{second}/home/ca.pem s.root"
 
 
 @pytest.mark.parametrize(

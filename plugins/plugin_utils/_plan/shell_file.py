@@ -1,0 +1,119 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The file `env`, which points a shell's Vault, OpenBao and holdfast clients at the cluster.
+
+It holds no secret, and stays the same in every clone of a repository, whether or not the token's file is encrypted.
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+import shlex
+import typing as t
+
+HOME = '"$_holdfast_home"'
+FALLBACK_HOME = re.compile(r"^_holdfast_home=.*$", re.MULTILINE)
+
+FIND_HOME = """\
+# That is only the fallback. zsh and bash know where this file is now, and dash has it open.
+_holdfast_pid=$$
+[ ! -r /proc/self/stat ] || IFS=' ' read -r _holdfast_pid _holdfast_file < /proc/self/stat
+_holdfast_fd=/proc/$_holdfast_pid/fd
+for _holdfast_file in "$0" "$_holdfast_fd/10" "$_holdfast_fd/11" "$_holdfast_fd/12" "$_holdfast_fd/13" "${{BASH_SOURCE:-}}"; do
+  _holdfast_file=$(readlink -f -- "$_holdfast_file" 2>/dev/null) || continue
+  if [ "${{_holdfast_file##*/}}" = env ] && [ -e "${{_holdfast_file%/*}}"/{landmark} ]; then
+    _holdfast_home=${{_holdfast_file%/*}}
+  fi
+done
+"""
+
+# A new session has no terminal, so ansible-vault cannot prompt.
+READ_TOKEN = r"""import json, re, subprocess, sys
+data = sys.stdin.buffer.read()
+if data.startswith(b"$ANSIBLE_VAULT;"):
+    command = ["ansible-vault", "decrypt", "--output", "-", *sys.argv[1:]]
+    try:
+        data = subprocess.run(command, input=b"", capture_output=True, check=True, start_new_session=True).stdout
+    except (OSError, subprocess.CalledProcessError):
+        sys.exit("No token was set, because its file is encrypted. That needs ansible-vault and ANSIBLE_VAULT_PASSWORD_FILE.")
+text = re.sub(r"\x1b\[[0-9;]*m", "", data.decode(json.detect_encoding(data), "replace"))
+text = re.sub(r"(?m)^\s*#.*", "", text).strip()
+match = re.search(r"\"(?:root|client)_token\"\s*:\s*\"([^\"]*)", text)
+match = match or re.search(r"(?i)(?:root|bao|vault)[ _]token *[:=][ \t\xa0\"\x27]*([^\s\"\x27]+)", text)
+match = match or re.fullmatch(r"([^\n{]+)", text)
+print(match[1] if match else "")"""
+
+
+def render(home: str, api: t.Mapping[str, t.Any], program: str) -> str:
+    """Return the file for the directory `home`. `program` is the path of the servers' command, if it is installed."""
+    text = f"# For a shell: . FILE\n_holdfast_home={shlex.quote(home)}\n"
+    # A copy of this file alone, in another directory, lacks the landmark and uses the fallback.
+    paths = [api["ca_cert"], api["token_file"], *api["token_command"], program]
+    if landmarks := list(filter(None, (_relative(home, path) for path in paths))):
+        text += FIND_HOME.format(landmark=shlex.quote(landmarks[0]))
+    text += _export("ADDR", shlex.quote(api["url"][0]))
+    if api["ca_cert"]:
+        text += _export("CACERT", _word(home, api["ca_cert"]))
+    if api.get("tls_server_name"):
+        text += _export("TLS_SERVER_NAME", shlex.quote(api["tls_server_name"]))
+    if command := _token_command(home, api):
+        text += f"if _holdfast_token=$({command}); then\n{_export('TOKEN', '$_holdfast_token')}fi\n"
+    if program:
+        text += f"[ ! -f {_word(home, program)} ] || PATH={_word(home, os.path.dirname(program))}:$PATH\n"
+    return text + "unset _holdfast_home _holdfast_pid _holdfast_fd _holdfast_file _holdfast_token\n"
+
+
+def is_current(path: str, text: str) -> bool:
+    """Return whether the file has this text, apart from the directory in which it was first written."""
+    try:
+        stored = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return False
+    return FALLBACK_HOME.sub("", stored) == FALLBACK_HOME.sub("", text)
+
+
+def _export(name: str, value: str) -> str:
+    return f"BAO_{name}={value}\nVAULT_{name}=$BAO_{name}\nexport BAO_{name} VAULT_{name}\n"
+
+
+def _token_command(home: str, api: t.Mapping[str, t.Any]) -> str:
+    """Return the shell command that prints the token, or "" if it is not stored."""
+    reader = f"python3 -c '{READ_TOKEN}'"
+    if api["token_command"]:
+        words = " ".join(_word(home, argument) for argument in api["token_command"])
+        return f"{words} read | {reader}"
+    if api["token_file"]:
+        file = _word(home, api["token_file"])
+        return f"{reader} {file} < {file}"
+    return ""
+
+
+def _word(home: str, path: str) -> str:
+    """Quote a path or an argument for the shell, so that it is also right for another administrator."""
+    if relative := _relative(home, path):
+        return f"{HOME}/{shlex.quote(relative)}"
+    user_home = os.path.expanduser("~")
+    if _repository(home) and path.startswith(f"{user_home}/"):
+        return f'"$HOME"/{shlex.quote(os.path.relpath(path, user_home))}'
+    return shlex.quote(path)
+
+
+def _relative(home: str, path: str) -> str:
+    """Return `path` relative to `home` if both move together, or else ""."""
+    if path.startswith(f"{home}/"):
+        return os.path.relpath(path, home)
+    repository = _repository(home)
+    if repository and path.startswith(f"{repository}/"):
+        real_path = os.path.join(os.path.realpath(repository), os.path.relpath(path, repository))
+        return os.path.relpath(real_path, os.path.realpath(home))
+    return ""
+
+
+def _repository(home: str) -> str:
+    """Return the top of the git working tree that contains `home`, or ""."""
+    directories = [pathlib.Path(home), *pathlib.Path(home).parents]
+    return next((str(directory) for directory in directories if os.path.exists(directory / ".git")), "")
