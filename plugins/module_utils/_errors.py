@@ -22,15 +22,6 @@ class RaftError(Exception):
         super().__init__(message)
         self.details = details
 
-    def halfway(self, done: t.Sequence[str], **details: t.Any) -> None:
-        """Add the steps that succeeded before this error (`done`) to its message, and mark the failed task as changed.
-
-        Does nothing if `done` is empty.
-        """
-        if done:
-            self.args = (f"{self}; completed before the error: {', '.join(done)}",)
-            self.details.update(changed=True, **details)
-
 
 class MissingLibrary(RaftError):
     """A Python library is missing on the host where the module runs. `library` is its name, and `trace` is the import error."""

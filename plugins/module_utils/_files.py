@@ -12,6 +12,7 @@ import os
 import tempfile
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 # A directory cannot be synced without read permission, or on some network file systems.
@@ -35,6 +36,7 @@ def write_credential(path: str, content: bytes, mode: int) -> None:
         write(path, content, mode)
     except OSError as exc:
         raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
+    _progress.record(f"wrote {path}")
 
 
 @contextlib.contextmanager

@@ -17,7 +17,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast
+from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import RATE_LIMIT_TIMEOUT_S, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
@@ -310,6 +310,7 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
 
     `assumed` has the return values for check mode, in case the cluster does not exist yet.
     """
+    _progress.reset()
     try:
         DECRYPTED.clear()
         DECRYPTED.update({path: base64.b64decode(text) for path, text in (module.params.get("decrypted_files") or {}).items()})
@@ -317,11 +318,15 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
         _check_homes(module)
         result = _perform(module, action, assumed or {})
     except MissingLibrary as exc:
-        module.fail_json(msg=missing_required_lib(exc.library), exception=exc.trace)
+        module.fail_json(**_progress.failure(missing_required_lib(exc.library), exception=exc.trace))
     except Forbidden as exc:
-        module.fail_json(msg=f"{exc}{token_source(module)}", **exc.details)
+        failure = _progress.failure(str(exc), **exc.details)
+        failure["msg"] += token_source(module)
+        module.fail_json(**failure)
     except RaftError as exc:
-        module.fail_json(msg=str(exc), **exc.details)
+        module.fail_json(**_progress.failure(str(exc), **exc.details))
+    except OSError as exc:
+        module.fail_json(**_progress.failure(f"{exc}. Remove the cause, and run again"))
     else:
         module.exit_json(**result)
     raise AssertionError("this line cannot be reached, because exit_json and fail_json end the process")

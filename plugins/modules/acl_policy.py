@@ -44,6 +44,7 @@ EXAMPLES = r"""
 - name: Write a policy that allows saving snapshots
   holdfast.raft.acl_policy:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     name: snapshots
     policy: |
@@ -55,6 +56,7 @@ EXAMPLES = r"""
 - name: Write one policy for each file in a directory
   holdfast.raft.acl_policy:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     policies: "{{ dict(files | map('basename') | map('splitext') | map('first') | zip(query('ansible.builtin.file', *files))) }}"
   vars:
@@ -64,6 +66,7 @@ EXAMPLES = r"""
 - name: Delete a policy
   holdfast.raft.acl_policy:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     name: snapshots
     state: absent
@@ -90,7 +93,7 @@ from urllib.parse import quote, unquote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError
@@ -147,10 +150,12 @@ def write(leader: Client, todo: list[Plan]) -> None:
         try:
             if plan.after is None:
                 leader.delete(plan.path)
+                _progress.record(f"removed {plan.name}")
             else:
                 leader.put(plan.path, {"policy": plan.after})
+                _progress.record(f"wrote {plan.name}")
         except RaftError as exc:
-            exc.halfway([f"{'removed' if todo[0].after is None else 'wrote'} {', '.join(done)}"] if done else [], written=done)
+            exc.details.update(written=done)
             raise
         done.append(plan.name)
 

@@ -94,6 +94,7 @@ EXAMPLES = r"""
 - name: Let Ann read the secrets of the web application, and remove all other users
   holdfast.raft.api_objects:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     objects:
       - {path: sys/mounts/apps, data: {type: kv-v2}}

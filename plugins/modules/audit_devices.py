@@ -56,6 +56,7 @@ EXAMPLES = r"""
 - name: Keep a log of all requests
   holdfast.raft.audit_devices:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     devices:
       - type: file
@@ -76,7 +77,7 @@ from urllib.parse import quote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import SPEC, check_unchanged, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
@@ -95,8 +96,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
         if not module.check_mode:
             try:
                 leader.put(f"sys/audit/{quote(device.path)}", device.request())
+                _progress.record(f"enabled {device.path}/")
             except RaftError as exc:
-                exc.halfway([f"enabled {', '.join(enabled)}"] if enabled else [], enabled=enabled)
+                exc.details.update(enabled=enabled)
                 raise
         enabled.append(f"{device.path}/")
     return {"changed": bool(enabled), "enabled": enabled}

@@ -38,6 +38,7 @@ EXAMPLES = r"""
 - name: Export the configuration
   holdfast.raft.config_export:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     path: group_vars/holdfast/config.yml
   delegate_to: localhost

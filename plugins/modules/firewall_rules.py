@@ -83,6 +83,7 @@ stale:
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
 
@@ -102,12 +103,13 @@ def main() -> None:
     )
     if module.params["ports"] is not None and len(module.params["ports"]) != 2:
         module.fail_json(msg="ports must list the API port and the cluster port")
+    _progress.reset()
     try:
         found = rules.reconcile(module)
     except RaftError as exc:
-        module.fail_json(msg=str(exc))
+        module.fail_json(**_progress.failure(str(exc)))
     except OSError as exc:
-        module.fail_json(msg=f"The firewall rules cannot be recorded: {exc}. Correct that, or set holdfast_firewall=false")
+        module.fail_json(**_progress.failure(f"The firewall rules cannot be recorded: {exc}. Correct that, or set holdfast_firewall=false"))
     diff = {side: "".join(f"{rule}\n" for rule in found[key]) for side, key in (("before", "removed"), ("after", "added"))}
     module.exit_json(changed=bool(found["added"] or found["removed"]), diff=diff, **found)
 

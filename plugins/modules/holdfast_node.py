@@ -499,7 +499,9 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import rejection
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED
 from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import redact
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import NoPython
@@ -604,15 +606,17 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 def main() -> None:
     needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "planned", "restarted")]
     module = AnsibleModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
+    _progress.reset()
     try:
         tidy(module.params)
         module.exit_json(**run(module))
     except ArchiveNeeded as exc:
         module.exit_json(changed=False, archive_for=exc.target)
     except NoPython as exc:
-        module.fail_json(msg=str(exc), lacks_python=True)
+        module.fail_json(**_progress.failure(str(exc), lacks_python=True))
     except (RaftError, OSError) as exc:
-        module.fail_json(msg=redact(str(exc), module.params["hcl"]))
+        message = rejection.explain(redact(str(exc), module.params["hcl"]), module.params)
+        module.fail_json(**_progress.failure(message))
 
 
 if __name__ == "__main__":

@@ -136,7 +136,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x509
 
@@ -168,6 +168,7 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     if not module.check_mode:
         for name in files:
             os.unlink(os.path.join(directory, name))
+            _progress.record(f"removed {name}")
         with contextlib.suppress(OSError):  # the directory is missing or not empty
             os.rmdir(directory)
     return {"changed": bool(files), "issued": {}, "diff": {"before": "".join(f"{name}\n" for name in files), "after": ""}}

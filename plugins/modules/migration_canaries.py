@@ -42,6 +42,7 @@ EXAMPLES = r"""
 - name: Create the canaries in the old cluster
   holdfast.raft.migration_canaries:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     run_id: move-1
   delegate_to: localhost

@@ -49,6 +49,7 @@ EXAMPLES = r"""
 - name: Check whether Vault's data would work in OpenBao
   holdfast.raft.migration_check:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     to: openbao
     leave_behind: [consul/]

@@ -72,6 +72,7 @@ EXAMPLES = r"""
 - name: Report what a move to holdfast would leave behind
   holdfast.raft.migration_convert:
     url: [https://10.0.0.1:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     shares_file: ~/.holdfast/old/init.json
     token_file: ~/.holdfast/old/init.json
     path: /var/backups/vault.snap
@@ -92,7 +93,7 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import canary_token
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, conversion
@@ -111,6 +112,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     dest = "" if module.check_mode else params["dest"] or ""
     with contextlib.suppress(FileNotFoundError):
         os.unlink(dest)
+        _progress.record(f"removed the old {dest}")
     report = converter.run(params["path"], dest)
     return {"changed": bool(params["dest"]) and not report["refusals"], "report": report}
 

@@ -81,6 +81,7 @@ EXAMPLES = r"""
 - name: Record the old cluster
   holdfast.raft.migration_proof:
     url: https://old.example.com:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/old.json
     state: recorded
     path: ~/.holdfast/inventory.json
@@ -90,6 +91,7 @@ EXAMPLES = r"""
 - name: Compare the new cluster with it
   holdfast.raft.migration_proof:
     url: https://new.example.com:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/old.json
     state: compared
     path: ~/.holdfast/inventory.json

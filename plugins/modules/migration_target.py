@@ -57,6 +57,7 @@ EXAMPLES = r"""
 - name: Find out whether the new cluster is empty
   holdfast.raft.migration_target:
     url: [https://10.0.0.1:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/new/init.json
   delegate_to: localhost
 """
@@ -84,7 +85,7 @@ rotations:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import target
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import mounts_of
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
@@ -98,8 +99,10 @@ def run(module: AnsibleModule) -> dict[str, object]:
         if not module.check_mode:
             for path in removed:
                 reader.leader.delete(target.table_entry(path))
+                _progress.record(f"removed {path}")
             for accessor in revoked:
                 reader.leader.put("auth/token/revoke-accessor", {"accessor": accessor})
+                _progress.record("revoked a snapshot job's token")
         return {
             "changed": bool(removed or revoked),
             "contents": target.contents(reader, removed),

@@ -54,6 +54,7 @@ EXAMPLES = r"""
 - name: Remove servers that have been gone for an hour
   holdfast.raft.raft_autopilot:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     cleanup_dead_servers: true
     min_quorum: 3
@@ -63,6 +64,7 @@ EXAMPLES = r"""
 - name: Require new servers to be healthy for a minute before they vote
   holdfast.raft.raft_autopilot:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     server_stabilization_time: 1m
     max_trailing_logs: 500
@@ -79,7 +81,7 @@ configuration:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, is_holdfast
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
@@ -133,6 +135,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         capabilities.check(leader, {f"{RAFT}/autopilot/configuration": capabilities.UPDATE} if todo else {})
     if todo and not module.check_mode:
         leader.put(f"{RAFT}/autopilot/configuration", todo)
+        _progress.record("wrote the autopilot configuration")
         after = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
         missed = differing(todo, after)
         if missed:

@@ -124,34 +124,45 @@ EXAMPLES = r"""
 - name: Give each of three people an unseal key that only they can decrypt
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     secret_threshold: 2
-    pgp_key_files: [keys/ann.asc, keys/bob.asc, keys/eve.asc]
+    pgp_key_files:
+      - "{{ inventory_dir }}/keys/ann.asc"
+      - "{{ inventory_dir }}/keys/bob.asc"
+      - "{{ inventory_dir }}/keys/eve.asc"
     share_dir: ~/.holdfast/shares
     shares_file: ~/.holdfast/encrypted.json
   delegate_to: localhost
+  become: false
 
 - name: Store the unseal keys in a password manager
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     shares_command: [/usr/local/bin/keep-shares, production]
     unseal: true
   delegate_to: localhost
+  become: false
 
 - name: Initialise an auto-unseal server, which has recovery keys
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     recovery_shares: 5
     recovery_threshold: 3
     shares_file: ~/.holdfast/init.json
   delegate_to: localhost
+  become: false
 
 - name: Activate Raft for a server that has its data in a database
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     ha_storage: true
     shares_file: ~/.holdfast/init.json
     unseal: true
   delegate_to: localhost
+  become: false
 """
 
 RETURN = r"""
@@ -247,7 +258,7 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
     try:
         return _after_init(module, job, answer, before, result)
     except RaftError as exc:
-        exc.details.update({**result, "changed": True} if answer is not None else {})
+        exc.details.update(result if answer is not None else {})
         raise
 
 

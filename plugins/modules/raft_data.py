@@ -219,6 +219,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, location
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory, Record
@@ -308,6 +309,7 @@ class Host:
         due = not self._data.current_copy()
         if due and not self._dry:
             self._data.keep_copy()
+            _progress.record("copied the data")
         return {"changed": due}
 
     def moved(self) -> Result:
@@ -324,10 +326,13 @@ class Host:
             raise Refused(f"{self._path} has no copy of its current data. Make one with state=copied first")
         if not self._dry:
             self._data.write_record(Record(position=list(log.position), absent=params["absent"], finished=False), folder)
+            _progress.record("recorded the start of the recovery")
             if log.cluster_id:
                 self._server.recover_command("-force", *(["-ignore-quorum"] if params["ignore_quorum"] else []))
+                _progress.record("recovered the data")
             else:
                 self._data.write_peers(params["node_id"], params["address"])
+                _progress.record("wrote peers.json")
         return {"changed": True}
 
     def started(self) -> Result:
@@ -386,13 +391,14 @@ def main() -> None:
         required_if=[("state", "recovered", ("node_id", "address"))],
         supports_check_mode=True,
     )
+    _progress.reset()
     try:
         host, state = Host(module), module.params["state"]
         outcome = getattr(host, state)()
         diff = {"diff": {"before": {}, "after": {"state": state}}} if outcome["changed"] else {}
         result = {**host.report(), **outcome, **diff}
     except (RaftError, OSError) as exc:
-        module.fail_json(msg=str(exc))
+        module.fail_json(**_progress.failure(str(exc)))
     module.exit_json(**result)
 
 

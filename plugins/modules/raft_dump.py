@@ -100,6 +100,7 @@ EXAMPLES = r"""
 - name: Restore them
   holdfast.raft.raft_dump:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     shares_file: ~/.holdfast/init.json
     connection_url: "{{ holdfast_postgresql_url }}"

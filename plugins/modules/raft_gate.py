@@ -62,6 +62,7 @@ EXAMPLES = r"""
 - name: Wait until n2 can be restarted safely
   holdfast.raft.raft_gate:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     members:
       n1: https://10.0.0.1:8200
       n2: https://10.0.0.2:8200
@@ -74,6 +75,7 @@ EXAMPLES = r"""
 - name: Wait until it is back, at its new cluster address
   holdfast.raft.raft_gate:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     members:
       n2: https://10.0.0.2:8200
     node_id: n2

@@ -135,15 +135,18 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Let the server discover the cluster in the background, and report its progress
+- name: Let a holdfast server discover the cluster in the background, and report its progress
   holdfast.raft.raft_join:
     url: https://10.0.0.2:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     node_id: n2
-    leader_api_addr: https://10.0.0.1:8200
+    leader_ca_cert_file: /etc/pki/holdfast/ca.pem
     auto_join: provider=dns host=vault.example
+    auto_join_port: 8200
     retry: true
     wait: false
   delegate_to: localhost
+  become: false
   register: joining
 
 - name: Join, unseal, and wait until the server votes
@@ -158,9 +161,10 @@ EXAMPLES = r"""
   delegate_to: localhost
   become: false
 
-- name: Add a non-voter that serves reads in another data centre
+- name: Add a non-voter that serves reads in another data centre (not with Vault's community edition)
   holdfast.raft.raft_join:
     url: https://10.1.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     node_id: far1
     leader_api_addr: https://10.0.0.1:8200
     leader_ca_cert_file: /etc/pki/holdfast/ca.pem
@@ -168,10 +172,12 @@ EXAMPLES = r"""
     shares_file: ~/.holdfast/init.json
     token_file: ~/.holdfast/init.json
   delegate_to: localhost
+  become: false
 
 - name: Join through a load balancer, with a client certificate
   holdfast.raft.raft_join:
     url: https://10.0.0.2:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     node_id: n2
     leader_api_addr: https://balancer.example:8200
     leader_tls_servername: vault.example
@@ -182,17 +188,21 @@ EXAMPLES = r"""
     shares_file: ~/.holdfast/init.json
     token_file: ~/.holdfast/init.json
   delegate_to: localhost
+  become: false
 
 - name: Replace a server whose disk was lost, keeping its node ID
   holdfast.raft.raft_join:
     url: https://10.0.0.2:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     node_id: n2
     leader_api_addr: https://10.0.0.1:8200
+    leader_ca_cert_file: /etc/pki/holdfast/ca.pem
     replace: true
     wait_for: member
     shares_file: ~/.holdfast/init.json
     token_file: ~/.holdfast/init.json
   delegate_to: localhost
+  become: false
 """
 
 RETURN = r"""
@@ -275,6 +285,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
             raise KeyStoreError(f"{awaited} cannot be read: No such file or directory")
         if is_stopped and job.unseen and not cluster_waits:
             raise RaftError(job.unseen)
+        job.check_removal()
         after = job.predict()
         prediction = {**_module.changes(before, after), "state": after}
         if before != after:
@@ -284,9 +295,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
     try:
         job.join()
         after = job.finish(params["wait"])
-    except RaftError as exc:
-        exc.details.update({"changed": True} if job.asked else {})
-        if isinstance(exc, TimedOut) and params["retry"]:
+    except TimedOut as exc:
+        if params["retry"]:
             raise job.explained(exc) from None
         raise
     result = {**_module.changes(before, after), "state": after}

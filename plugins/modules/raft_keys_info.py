@@ -40,6 +40,7 @@ EXAMPLES = r"""
 - name: Check the backup copy of the unseal keys
   holdfast.raft.raft_keys_info:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     shares_file: /media/safe/init.json
   delegate_to: localhost

@@ -58,8 +58,8 @@ options:
   force:
     description:
       - Allow steps after which the healthy voters do not form a quorum. Use this only if the dead servers will never return.
-      - The cluster must still have a leader. After quorum loss there is none, and no member can be removed. In that case, build a new
-        cluster from the latest snapshot.
+      - The cluster must still have a leader. After quorum loss there is none, and no member can be removed. In that case, run the
+        playbook C(holdfast.raft.recover_quorum), which keeps the data of a surviving server.
     type: bool
     default: false
 seealso:
@@ -78,30 +78,37 @@ EXAMPLES = r"""
     node_ids: [n4, n5]
     state: absent
   delegate_to: localhost
+  become: false
 
 - name: Wait until the new servers are voters
   holdfast.raft.raft_peer:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     node_ids: [n1, n2, n3]
   delegate_to: localhost
+  become: false
 
-- name: Demote a server to a non-voter
+- name: Demote a server to a non-voter (not with Vault)
   holdfast.raft.raft_peer:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     node_ids: [n5]
     role: non_voter
   delegate_to: localhost
+  become: false
 
 - name: Remove a dead server of four, though one of the other three is not healthy now
   holdfast.raft.raft_peer:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     node_ids: [n4]
     state: absent
     force: true
   delegate_to: localhost
+  become: false
 """
 
 RETURN = r"""

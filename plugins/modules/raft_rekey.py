@@ -82,6 +82,7 @@ EXAMPLES = r"""
 - name: Replace the unseal keys after a key holder has left
   holdfast.raft.raft_rekey:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     shares_file: ~/.holdfast/init.json
     backup_dir: ~/.holdfast/old-keys
@@ -104,7 +105,7 @@ share_files:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT, has_auto_unseal, kind_of, rekey_path
@@ -145,6 +146,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         Rekey(leader, base, has_auto_unseal(status)), kept, params["backup_dir"], wish, params["force"], params["key_dirs"]
     )
     _module.mask(module, [*answer["keys"], *answer["keys_base64"]])
+    _progress.record("replaced the key shares")
     files: list[str] = []
     if keys and params["share_dir"]:
         try:
@@ -154,6 +156,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     try:
         if new_root:
             leader.put(ROTATE_ROOT, {})
+            _progress.record("rotated the root key")
         leader.put(ROTATE, {})
     except RaftError as exc:
         if new_root:

@@ -38,6 +38,7 @@ EXAMPLES = r"""
 - name: Seal the whole cluster at once, after a break-in
   holdfast.raft.raft_seal:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
   delegate_to: localhost
 """
@@ -56,7 +57,7 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
@@ -189,7 +190,7 @@ def _still_led(left: list[str], settings: Settings) -> RaftError | None:
 
 def _partial_result(sealed: list[str]) -> dict[str, object]:
     """Return the result fields that report which servers a failed run did seal."""
-    return {"changed": True, "sealed": sealed} if sealed else {}
+    return {"sealed": sealed} if sealed else {}
 
 
 def _may_seal(client: Client) -> RaftError | None:
@@ -221,7 +222,10 @@ def _seal(client: Client) -> RaftError | None:
     except RaftError as exc:
         return exc
     (node,) = read_nodes([client.url], client.settings)
-    return None if node.sealed or not node.reachable else RaftError(f"{client.url} is still unsealed")
+    if node.reachable and not node.sealed:
+        return RaftError(f"{client.url} is still unsealed")
+    _progress.record(f"sealed {client.url}")
+    return None
 
 
 def main() -> None:

@@ -172,19 +172,24 @@ EXAMPLES = r"""
 - name: Save a snapshot
   holdfast.raft.raft_snapshot:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     path: /var/backups/holdfast/monday.snap
   delegate_to: localhost
+  become: false
 
 - name: Restore the data of another cluster into this one
   holdfast.raft.raft_snapshot:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     path: /var/backups/holdfast/monday.snap
     state: restored
     force: true
+    take_over: true  # Only if the other cluster is gone, because this one will revoke its leases.
     shares_file: ~/.holdfast/old/init.json
   delegate_to: localhost
+  become: false
 
 - name: Verify that these unseal keys decrypt the snapshot
   holdfast.raft.raft_snapshot:
@@ -192,10 +197,12 @@ EXAMPLES = r"""
     state: checked
     shares_file: ~/.holdfast/init.json
   delegate_to: localhost
+  become: false
 
 - name: Roll back to Monday's data, and back up the current state first
   holdfast.raft.raft_snapshot:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     path: /var/backups/holdfast/monday.snap
     state: restored
@@ -203,6 +210,7 @@ EXAMPLES = r"""
     shares_file: ~/.holdfast/init.json
     wait_timeout: 600
   delegate_to: localhost
+  become: false
 """
 
 RETURN = r"""
@@ -289,7 +297,7 @@ import tempfile
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _ephemeral, _forecast, _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _ephemeral, _forecast, _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised
@@ -321,6 +329,8 @@ def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
             transfer.writable(directory)
         return prediction
     changed, archive = transfer.save(cluster, path, module.params["force"])
+    if changed:
+        _progress.record(f"saved {path}")
     api_token.renew(cluster.leader(confirm=False))
     return {"changed": changed, "diff": {"before": before, "after": as_dict(archive)}, **as_dict(archive)}
 
@@ -449,16 +459,13 @@ def send(
 
 def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses: list[str]) -> None:
     """Send the snapshot, warn of its `losses`, and wait for the restore. Any error names the backup of the previous state."""
-    sent = False
     try:
         job.send(leader)
-        sent = True
         for warning in losses:
             module.warn(warning)
         if module.params["wait"]:
             job.finish(leader)
     except RaftError as exc:
-        exc.details.update({"changed": True} if sent else {})
         exc.details.update({"opened": True} if job.opened else {})
         advice = f". {job.audit_advice}" if job.audit_advice and isinstance(exc, TimedOut) else ""
         if not job.backup_file and not advice:

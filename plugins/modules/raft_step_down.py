@@ -37,6 +37,7 @@ EXAMPLES = r"""
 - name: Move leadership away from n1 before maintenance
   holdfast.raft.raft_step_down:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     node_ids: [n1]
     token_file: ~/.holdfast/init.json
   delegate_to: localhost

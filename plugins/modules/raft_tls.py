@@ -39,6 +39,7 @@ EXAMPLES = r"""
 - name: Rotate the keys of the cluster port once a month
   holdfast.raft.raft_tls:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     older_than: 30
   delegate_to: localhost
@@ -70,7 +71,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, authorised
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError, TimedOut
 
@@ -95,12 +96,9 @@ def rotate(module: AnsibleModule) -> dict[str, object]:
         authorised(cluster.leader(), "update", "tls", certain=False)
     if changed and not module.check_mode:
         cluster.leader().put(PATH, {})
+        _progress.record("began the CA rotation")
         if module.params["wait"]:
-            try:
-                state = _finished(cluster, module)
-            except RaftError as exc:
-                exc.details.update(changed=True)
-                raise
+            state = _finished(cluster, module)
     return {"changed": changed, "authorities": state["authorities"] if changed else before}
 
 

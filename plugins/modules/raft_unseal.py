@@ -68,6 +68,7 @@ EXAMPLES = r"""
 - name: Submit one key holder's unseal key to every reachable server
   holdfast.raft.raft_unseal:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     shares: ["{{ my_share }}"]
     partial: true
     ignore: [unreachable, uninitialized]

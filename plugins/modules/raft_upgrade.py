@@ -40,6 +40,7 @@ EXAMPLES = r"""
 - name: Finish the upgrade, which rules out a rollback
   holdfast.raft.raft_upgrade:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
   delegate_to: localhost
 """
@@ -82,7 +83,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, authorised
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound
 
@@ -121,6 +122,7 @@ def finish(module: AnsibleModule) -> dict[str, object]:
             _module.warn(module, f"The upgrade was not finished. Narrow or accept these policies first: {', '.join(waiting)}")
     if after > before and not module.check_mode:
         leader.put(f"{RAFT}/upgrade", {})
+        _progress.record("finished the upgrade")
         after = int(leader.get(f"{RAFT}/upgrade").data["format"])
     return {**_module.changes({"format": before}, {"format": after}), "format": after, "servers": found["servers"], **widened}
 

@@ -129,6 +129,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, timer
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Sealed, Unreachable
@@ -193,6 +194,7 @@ def main() -> None:
     if not params["_given"]:
         module.fail_json(msg="snapshot_job needs its action plugin: call it as holdfast.raft.snapshot_job")
     installation = timer.Timer(module, params["cluster_name"], params["instance"])
+    _progress.reset()
     try:
         if params["state"] == "present":
             result = present(module, installation)
@@ -200,9 +202,11 @@ def main() -> None:
             for warning in installation.remove(params["cluster_urls"], ends_schedule=params["state"] == "ended"):
                 module.warn(warning)
     except RaftError as exc:
-        module.fail_json(msg=str(exc), changed=bool(installation.changes.done))
+        module.fail_json(**_progress.failure(str(exc), changed=bool(installation.changes.done)))
     except OSError as exc:
-        module.fail_json(msg=f"{exc.filename}: {exc.strerror}; this task needs root", changed=bool(installation.changes.done))
+        module.fail_json(
+            **_progress.failure(f"{exc.filename}: {exc.strerror}; this task needs root", changed=bool(installation.changes.done))
+        )
     changes = installation.changes
     module.exit_json(changed=bool(changes.done), done=changes.done, diff=changes.diff, unit=installation.unit, **result)
 

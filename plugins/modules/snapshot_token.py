@@ -44,6 +44,7 @@ EXAMPLES = r"""
 - name: Create a token for a backup program
   holdfast.raft.snapshot_token:
     url: https://10.0.0.1:8200
+    ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     host: backup1
     policy: "{{ lookup('ansible.builtin.file', 'snapshot.hcl') }}"

@@ -222,7 +222,7 @@ class Client:
                     f"{said} {url}: a token is never sent over plain http to an address that you did not give; check api_addr of the "
                     "servers"
                 )
-            with _transport_errors(url):
+            with _transport_errors(url, has_ca=bool(self.settings.ca_cert or self.settings.ca_path)):
                 response = self._session.request(
                     method,
                     url,
@@ -372,7 +372,7 @@ def _session(settings: Settings) -> t.Any:
 
 
 @contextlib.contextmanager
-def _transport_errors(url: str) -> t.Iterator[None]:
+def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
     """Convert exceptions from requests to Unreachable or one of its subclasses, keeping only the innermost reason."""
     import requests  # pylint: disable=import-outside-toplevel
     import urllib3  # pylint: disable=import-outside-toplevel
@@ -381,6 +381,8 @@ def _transport_errors(url: str) -> t.Iterator[None]:
         yield
     except requests.exceptions.SSLError as exc:
         reason = _reason(exc)
+        if not has_ca and "certificate verify failed" in reason:
+            reason += "; name the file of the server's CA with ca_cert (in the playbooks: holdfast_ca_cert)"
         raise (Untrusted if _is_certificate_error(reason) else Unreachable)(f"no TLS connection to {url}: {reason}", url=url) from exc
     except requests.exceptions.ConnectTimeout:
         raise Unreachable(f"no connection to {url}: timed out", url=url) from None

@@ -295,7 +295,7 @@ def _no_leader_advice(reasons: t.Sequence[str]) -> str:
     if 0 < 2 * leaderless <= len(reasons):
         return (
             ". Without a majority no leader can be elected (quorum loss): start the servers that do not respond. If they are permanently "
-            "lost, no member can be removed any more; see docs/quorum-loss.md"
+            "lost, no member can be removed any more: run the playbook recover_quorum; see docs/quorum-loss.md"
         )
     return ""
 

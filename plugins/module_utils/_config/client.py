@@ -11,6 +11,7 @@ import re
 import typing as t
 from urllib.parse import unquote
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden
 
@@ -40,6 +41,8 @@ class ConfigClient(Client):
             raise type(exc)(self._hidden(name, str(exc)), exc.status, exc.url, [self._hidden(name, text) for text in exc.errors]) from None
         if method != "GET":
             self.warnings += [f"{name}: {self._hidden(name, str(text))}" for text in response.body.get("warnings") or ()]
+            if name != CAPABILITIES and not name.startswith("identity/lookup/"):  # These only read.
+                _progress.record(f"{'deleted' if method == 'DELETE' else 'wrote'} {name}")
         return response
 
     def _hidden(self, path: str, text: str) -> str:

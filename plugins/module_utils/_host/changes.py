@@ -16,7 +16,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _files
+from ansible_collections.holdfast.raft.plugins.module_utils import _files, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
@@ -37,6 +37,7 @@ class Changes:
     def __init__(self, module: AnsibleModule, dry: bool) -> None:
         self.module = module
         self.dry = dry
+        self._is_busy = False
         self.done: list[str] = []
         self.diff: list[dict[str, str]] = []
 
@@ -48,8 +49,14 @@ class Changes:
         self.done.append(text)
         if not self.dry:
             noted = len(self.done)
-            action()
+            is_nested, self._is_busy = self._is_busy, True
+            try:
+                action()
+            finally:
+                self._is_busy = is_nested
             del self.done[noted:]
+            if not is_nested:  # The outer change may still undo this one.
+                _progress.record(text)
 
     def preview(self, action: t.Callable[[], t.Any]) -> None:
         """In check mode, call `action` only to collect its file diffs, without listing its changes. Otherwise do nothing."""

@@ -25,6 +25,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config, conflicts, facts, hardening, logrotate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
@@ -214,6 +215,7 @@ class Node:
 
     def _roll_back(self) -> None:
         if restore_backup(self.paths.kept):
+            _progress.record("restored the previous files")
             self._service.again()
 
     def absent(self) -> Result:
@@ -480,6 +482,7 @@ class Node:
             restore_backup(paths.kept)
             os.unlink(paths.owed)
             raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
+        _progress.record(f"file {paths.configuration}")
         self._service.reload()
         os.unlink(paths.owed)
         shutil.rmtree(paths.kept)  # there was no restart, so there is nothing to roll back
@@ -511,6 +514,7 @@ class Node:
             self._process.check(start)
             amend(paths.kept, paths.configuration, lambda old: blocks.for_rollback(old, texts[paths.configuration]))
             stopped = True
+            _progress.record("stopped the server for its restart")
             self._service.restart(start)
         except (RaftError, OSError) as exc:
             if stopped and not self.options["way_back"]:

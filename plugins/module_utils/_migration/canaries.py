@@ -15,7 +15,7 @@ import hashlib
 import hmac
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json
@@ -99,8 +99,10 @@ class Canaries:
         if not check_mode:
             if accessor:
                 self._leader.put("auth/token/revoke-accessor", {"accessor": accessor})
+                _progress.record("revoked the canary token")
             for path in paths:
                 self._leader.delete(path)
+                _progress.record(f"removed {path}")
         return ["token", *paths] if accessor else paths
 
     def exist(self) -> bool:
@@ -157,6 +159,7 @@ class Canaries:
                 missing.append(name)
                 if not check_mode:
                     self._leader.put(path, body)
+                    _progress.record(f"created the canary {name}")
         return missing
 
     def _as(self, token: str | None) -> Client:

@@ -10,6 +10,7 @@ import functools
 import re
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._network.backend import Firewall, Rule
 from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import contains
 
@@ -58,6 +59,7 @@ class Firewalld(Firewall):
         for zone, permanent in sorted({(rule.zone, rule.permanent) for rule in rules}):
             options = [f"--{verb}-rich-rule={_rich(rule)}" for rule in sorted(rules) if (rule.zone, rule.permanent) == (zone, permanent)]
             self._command(permanent, f"--zone={zone}", *options)
+            _progress.record(f"changed the rules of the firewalld zone {zone}")
 
     def _command(self, permanent: bool, *options: str) -> str:
         if not self.active:

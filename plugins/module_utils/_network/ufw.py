@@ -10,6 +10,7 @@ import functools
 import re
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._network.backend import Firewall, Rule
 
@@ -39,11 +40,13 @@ class Ufw(Firewall):
     def add(self, rules: set[Rule]) -> None:
         for rule in sorted(rules):
             self._run("ufw", "allow", *_match(rule).split(), "comment", COMMENT)
+            _progress.record(f"added the rule {rule}")
 
     def remove(self, rules: set[Rule]) -> None:
         for rule in sorted(rules):
             if self._comments[_match(rule)] == COMMENT:  # Otherwise the operator has replaced it.
                 self._run("ufw", "delete", "allow", *_match(rule).split())
+                _progress.record(f"removed the rule {rule}")
 
     @classmethod
     def advice(cls, rule: Rule) -> str:

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, check_address
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import LEARNER, VOTER, ClusterView, Node, Server, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_node
@@ -94,7 +95,6 @@ class Join:
     node: Node = dataclasses.field(init=False)
     view: ClusterView | None = None
     background: bool = False  # the server retries in the background, and this run does not wait
-    asked: bool = False  # the server has accepted the join request
     predicted: bool = False  # in check mode, the cluster does not exist yet, so there is no token and there are no keys
     unseen: str = ""  # the error from the last attempt to read the membership, or ""
 
@@ -120,6 +120,11 @@ class Join:
         self._refuse()
         return self._state()
 
+    def check_removal(self) -> None:
+        """Raise RaftError if `join` could not safely remove the old member with this node ID."""
+        if self.cluster and self.node.outside and self._member():
+            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, check_mode=True, seen=self.view)
+
     def predict(self) -> dict[str, t.Any]:
         """Return the state that the server would have after the join, for check mode."""
         sealed = self.node.sealed and not self.shares and self.node.seal_type == "shamir" and not self.predicted
@@ -142,7 +147,7 @@ class Join:
             reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, seen=seen)
         try:
             self._send_request()
-            self.asked = True
+            _progress.record(f"{self.joiner.url} accepted the join request")
         except ApiError as exc:
             more = [self._unreachable_leader_advice()] if exc.says(NO_CHALLENGE) else []
             more += [self._log()] if exc.status == 500 and self.log_command else []

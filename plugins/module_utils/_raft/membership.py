@@ -10,6 +10,7 @@ import dataclasses
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import POLL_INTERVAL_S, RAFT, Cluster, read_nodes
@@ -102,7 +103,8 @@ def reconcile(
             view = _take_effect(cluster, step, waiter)
     except RaftError as exc:
         taken = as_lines(step for step in done if step.action != "wait")
-        exc.halfway(taken, steps=taken)
+        if taken:
+            exc.details.update(steps=taken)
         raise
 
 
@@ -132,28 +134,24 @@ def hand_over(
     if strangers:
         raise Refused(f"leadership was not transferred: {stranger(view, strangers)}")
     first = leader = view.leader.node_id if view.leader else ""
-    try:
-        while leader in node_ids:  # leadership may first move to another of them
-            others = dict.fromkeys(node_ids, ABSENT)
-            try:
-                check_transfer(view, leader, others)
-            except Refused:
-                view = _wait_for_autopilot(cluster, view, waiter)
-            check_transfer(view if check_mode else _proven(cluster, view), leader, others)
-            if first != leader and not waiter.left():
-                raise TimedOut(f"leadership keeps moving between {', '.join(sorted(node_ids))}; run again")
-            step = Step("transfer", leader)
-            if check_mode:
-                capabilities.check(cluster.leader(confirm=False), needs([step]))
-                return first, ""
-            _execute(cluster, step, {})
-            if not wait:
-                return first, ""
-            view = _take_effect(cluster, step, waiter)
-            leader = view.leader.node_id if view.leader else ""
-    except RaftError as exc:
-        exc.details.update({"changed": True} if first != leader else {})
-        raise
+    while leader in node_ids:  # leadership may first move to another of them
+        others = dict.fromkeys(node_ids, ABSENT)
+        try:
+            check_transfer(view, leader, others)
+        except Refused:
+            view = _wait_for_autopilot(cluster, view, waiter)
+        check_transfer(view if check_mode else _proven(cluster, view), leader, others)
+        if first != leader and not waiter.left():
+            raise TimedOut(f"leadership keeps moving between {', '.join(sorted(node_ids))}; run again")
+        step = Step("transfer", leader)
+        if check_mode:
+            capabilities.check(cluster.leader(confirm=False), needs([step]))
+            return first, ""
+        _execute(cluster, step, {})
+        if not wait:
+            return first, ""
+        view = _take_effect(cluster, step, waiter)
+        leader = view.leader.node_id if view.leader else ""
     return first, leader
 
 
@@ -245,6 +243,7 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
             answer = leader.put(CALLS[step.action], {"server_id": step.node_id, **(removal if step.action == "remove" else {})})
     except OutcomeUnknown:
         cluster.forget()
+        _progress.record(f"{step} (requested, but not confirmed)")
         return []
     except ApiError as exc:
         if exc.says(ALREADY.get(step.action, "\n")):
@@ -254,6 +253,7 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
         raise Refused(
             f"{leader.url} does not support {step.action} as a change of membership: {exc}", status=exc.status, url=exc.url
         ) from exc
+    _progress.record(str(step))
     return [str(warning) for warning in answer.body.get("warnings") or []]
 
 

@@ -21,7 +21,7 @@ import stat
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _files
+from ansible_collections.holdfast.raft.plugins.module_utils import _files, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import remove
@@ -219,6 +219,7 @@ def _move(source: str, target: str) -> None:
     if not (os.path.islink(source) and os.path.isdir(source)):
         try:
             os.rename(source, target)
+            _progress.record(f"moved {source} to {target}")
             return
         except OSError as exc:
             if exc.errno not in (errno.EBUSY, errno.EXDEV):

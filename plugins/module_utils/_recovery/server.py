@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
@@ -85,7 +86,9 @@ class Server:
             return
         if self.enabled:
             self._systemctl("disable")
+            _progress.record("disabled the unit")
         self._systemctl("stop")
+        _progress.record("stopped the server")
 
     def start(self) -> None:
         """Start the server and enable its unit. A missing data directory is created first, because OpenBao and Vault need one."""
@@ -94,12 +97,14 @@ class Server:
             return
         if not os.path.isdir(self._data_dir):
             os.makedirs(self._data_dir)
+            _progress.record(f"created {self._data_dir}")
             os.chmod(self._data_dir, 0o700)
             if (user := self._unit.get("User")) and os.getuid() == 0:
                 account = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)
                 os.chown(self._data_dir, account.pw_uid, account.pw_gid)
         if not self.running:
             self._systemctl("start")
+            _progress.record("started the server")
         if self.disabled:
             self._systemctl("enable")
 

@@ -11,6 +11,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, read_node, read_nodes, try_node
@@ -154,10 +155,12 @@ class Bootstrap:
         self.key_store.prepare()
         try:
             answer = self.client.put_raw("sys/init", fields)
+            _progress.record(f"initialised {self.client.url}")
         except RaftError as exc:
             self._handle_init_error(exc)
             raise
         self.key_store.keep(answer)
+        _progress.record("stored its keys")
         self.kept, self.formed = answer, True
         self.nodes = [dataclasses.replace(self.nodes[0], initialized=True), *self.nodes[1:]]
         return answer
@@ -172,6 +175,7 @@ class Bootstrap:
         unsent = isinstance(error, Unreachable) and not isinstance(error, OutcomeUnknown)
         node = try_node(self.client)
         if node.reachable and node.initialized:
+            _progress.record(f"{self.client.url} was initialised")
             raise Refused(f"{self._lost()} (the error: {error})", **error.details) from error
         if unsent or (refused and node.reachable):
             self.key_store.abandon()
@@ -205,6 +209,7 @@ class Bootstrap:
             return True
         try:
             client.put(f"{RAFT}/bootstrap", {})
+            _progress.record(f"activated Raft on {client.url}")
         except ApiError as exc:
             if exc.says(OTHERS):
                 return False

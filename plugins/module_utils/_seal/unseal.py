@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import SEAL_MIGRATION_ERROR, read_node
@@ -112,4 +113,7 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
                 exc.errors,
             ) from exc
         if not answer.body.get("sealed", True):
+            _progress.record(f"unsealed {node.url}")
             return
+    if shares:
+        _progress.record(f"submitted unseal keys to {node.url}")

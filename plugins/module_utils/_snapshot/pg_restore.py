@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes
@@ -127,6 +128,7 @@ class Restore:
         for node in self.unsealed:
             try:
                 Client(node.url, self.settings).put("sys/seal", {})
+                _progress.record(f"sealed {node.url}")
             except ApiError as exc:
                 # If the tables are missing, the server cannot even look up the token.
                 text = f"{node.url} could not be sealed ({exc}); the database was left as it is. Restart that server: that seals it, too"
@@ -141,6 +143,7 @@ class Restore:
     def replace(self, dump: Dump) -> None:
         """Replace the cluster's data in PostgreSQL with the content of `dump`."""
         self.database.restore(self.path, dump, self.claimed)
+        _progress.record("replaced the data in the database")
 
     def finish(self) -> None:
         """Unseal the reachable servers that belong to a cluster, and wait until a leader serves requests."""

@@ -13,6 +13,7 @@ import os
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, is_holdfast, read_nodes, try_node
@@ -435,6 +436,7 @@ class Restore:
         try:
             with open(file, "rb") as stream:
                 leader.upload(f"{RAFT}/{call}", stream, timeout=max(self.waiter.left(), leader.settings.timeout))
+                _progress.record(f"sent the snapshot to {leader.url}")
         except OSError as exc:
             raise ArchiveError(f"{self.path} cannot be read: {exc.strerror}") from exc
         except ApiError as exc:
@@ -446,6 +448,7 @@ class Restore:
             )
             raise Refused(text, **exc.details) from exc
         except OutcomeUnknown as exc:
+            _progress.record("sent the snapshot (not confirmed)")
             raise RaftError(f"it is unknown whether the restore began ({exc}); check the cluster before retrying") from exc
 
     def _has_sealed(self, leader: Client) -> bool:

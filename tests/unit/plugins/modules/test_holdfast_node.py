@@ -427,3 +427,12 @@ def test_existing_directories_keep_their_owner_except_the_supervisors(
     host.run(create_user=True, user=account, group=grp.getgrgid(pwd.getpwnam(account).pw_gid).gr_name)
     found = [(place.owner(), place.stat().st_mode & 0o777) for place in places]
     assert found == [(account, 0o755)] * 2 + [("root", 0o700) if mended else (account, 0o755)] * 2
+
+
+def test_a_pending_change_is_shown_without_secrets(host: Host) -> None:
+    assert host.run()["pending_diff"] == []
+    result = host.run(settings={"ui": True}, service_environment=json.dumps({"PASSWORD": "planted"}))
+    assert (result["changed"], result["restart"]) == (False, True)
+    assert "+ui = true" in result["pending_diff"]
+    assert "environment: the change is not shown" in str(result["pending_diff"])
+    assert "planted" not in str(result)

@@ -427,7 +427,9 @@ def test_a_background_join_that_times_out_is_reported(joiner: FakeNode, params: 
         "retry": True,
         "wait_timeout": 1,
     }
-    with pytest.raises(ModuleFailed, match=r"timed out after 1 s.*; the exact reasons are in the log of that server$") as caught:
+    with pytest.raises(
+        ModuleFailed, match=r"timed out after 1 s.*; the exact reasons are in the log of that server; completed .* join request$"
+    ) as caught:
         run(wish)
     assert "join_status" not in caught.value.result
     joiner.holdfast = True

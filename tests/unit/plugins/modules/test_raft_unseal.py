@@ -257,7 +257,9 @@ def test_a_sealed_auto_unseal_server_is_reported_as_needing_a_restart(
     """The module must not wait for the timeout or report missing keys."""
     monkeypatch.setattr(raft_unseal, "AUTO_UNSEAL_TIMEOUT_S", 0.2)
     lab.nodes["n2"].seal_type = "transit"
-    with pytest.raises(ModuleFailed, match=f"^{lab.nodes['n2'].url} is sealed and .* unseals only when it is restarted$") as caught:
+    with pytest.raises(
+        ModuleFailed, match=f"^{lab.nodes['n2'].url} is sealed and .* unseals only when it is restarted; completed .*: unsealed "
+    ) as caught:
         run(params(lab, shares=cluster.shares, wait_timeout=3600))
     assert caught.value.result["unsealed"] == [lab.nodes["n3"].url]
     with pytest.raises(ModuleFailed, match=r"unseals only when it is restarted$"):  # Check mode must not predict an unseal.

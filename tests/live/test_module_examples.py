@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The examples of the four main modules, run against real servers with TLS. Only addresses and paths are replaced."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import pathlib
+import re
+import sys
+import tempfile
+import typing as t
+
+import keepers
+import pytest
+import requests
+import yaml
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.tests.live.conftest import Bao, Server
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import CONNECTION, run_module
+
+MODULES = {
+    name: importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.raft_{name}")
+    for name in ("bootstrap", "join", "peer", "snapshot")
+}
+EXAMPLES = [(name, task) for name, module in MODULES.items() for task in yaml.safe_load(module.EXAMPLES)]
+HOSTS = {"10.0.0.1": "n1", "10.0.0.2": "n2", "10.0.0.3": "n3", "10.1.0.1": "far1", "balancer.example": "n1"}
+HOLDFAST = str(pathlib.Path(sys.executable).with_name("holdfast"))
+KEY_COMMAND = '#!/bin/sh\nif [ "$2" = store ]; then cat > "$0.$1"; elif [ -f "$0.$1" ]; then cat "$0.$1"; fi\n'
+
+
+class Site(Bao):
+    """The servers and files that stand in for those of the examples."""
+
+    def example(self, title: str) -> dict[str, t.Any]:
+        """Run the example whose name starts with `title`, and return its result."""
+        ((module, task),) = [entry for entry in EXAMPLES if entry[1]["name"].startswith(title)]
+        text = json.dumps(task[f"holdfast.raft.raft_{module}"])
+        text = text.replace('port": 8200', f'port": {self["n1"].api}').replace("vault.example", "localhost")
+        text = re.sub(r"https://([\w.]+):8200", lambda match: self[HOSTS[match[1]]].url, text)
+        text = text.replace("holdfast/n2.", "holdfast/server.")
+        directories = r"~/\.holdfast|/etc/pki/holdfast|/var/backups/holdfast|/usr/local/bin|{{ inventory_dir }}/keys"
+        return run_module(MODULES[module].main, json.loads(re.sub(directories, str(self.place), text)))
+
+    def api(self, method: str, path: str, body: object = None) -> requests.Response:
+        """Send a request to n1 with the root token."""
+        headers = {"X-Vault-Token": self.token}
+        return requests.request(method, f"{self['n1'].url}/v1/{path}", json=body, headers=headers, timeout=20)
+
+    def initialise(self) -> None:
+        """Start a cluster on n1 that promotes new members quickly."""
+        assert self.example("Initialise a new cluster")["changed"]
+        settings = {"server_stabilization_time": "1s"}
+        self.api("PUT", "sys/storage/raft/autopilot/configuration", settings).raise_for_status()
+
+    def grow(self, *node_ids: str) -> None:
+        for node_id in node_ids:
+            self.join(node_id, "n1", ca_cert=self.ca)
+
+    def start_first_server(self, **settings: object) -> None:
+        """Start n1 with these top-level settings."""
+        server = self.servers["n1"] = Server(self.place, "n1")
+        path = server.place / "config.json"
+        path.write_text(json.dumps({**json.loads(path.read_text()), **settings}))
+        server.start()
+
+
+@pytest.fixture(params=["holdfast", pytest.param("BAO_BIN", marks=pytest.mark.gate)])
+def site(request: pytest.FixtureRequest, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> t.Iterator[Site]:
+    """Provide servers whose CA the modules do not get from the environment."""
+    for name in CONNECTION:
+        monkeypatch.delenv(name, raising=False)
+    if request.param == "holdfast":
+        monkeypatch.setenv("BAO_BIN", HOLDFAST)
+    servers = Site(tmp_path)
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", servers.ca)  # The modules ignore it.
+    yield servers
+    for server in servers.servers.values():
+        server.stop()
+
+
+def test_every_example_has_a_test() -> None:
+    titles = tuple(re.findall(r'\.example\("([^"]+)"', pathlib.Path(__file__).read_text()))
+    assert [task["name"] for _module, task in EXAMPLES if not task["name"].startswith(titles)] == []
+
+
+def test_membership(site: Site) -> None:
+    site.initialise()
+    assert site.example("Join, unseal")["state"]["role"] == "voter"
+    site.grow("n3", "n4", "n5")
+    if not site.vault:
+        assert site.example("Demote")["members"]["n5"] == "non_voter"
+    assert list(site.example("Remove two")["members"]) == ["n1", "n2", "n3"]
+    site["n2"].wipe()
+    site["n2"].start()
+    assert site.example("Replace a server")["changed"]
+    assert site.example("Wait until")["members"]["n2"] == "voter"
+    if not site.vault:
+        assert site.example("Add a non-voter")["state"]["role"] == "non_voter"
+
+
+@pytest.mark.gate
+def test_load_balancer_and_forced_removal(site: Site) -> None:
+    site.initialise()
+    assert site.example("Join through")["state"]["role"] == "voter"
+    site.grow("n3", "n4")
+    site["n4"].stop()
+    assert site.example("Remove a dead")["steps"] == ["remove n4"]
+
+
+def test_discovery(site: Site) -> None:
+    if os.environ["BAO_BIN"] != HOLDFAST:
+        pytest.skip("only holdfast has the provider dns")
+    site.initialise()
+    assert site.example("Let a holdfast server discover")["changed"]
+    url = f"{site['n2'].url}/v1/sys/seal-status"
+    Waiter(30).until(lambda: requests.get(url, timeout=5).json()["initialized"], bool, "n2 to find the cluster")
+
+
+def test_snapshots(site: Site) -> None:
+    site.initialise()
+    site.grow("n2", "n3")
+    policy = "sys/policies/acl/monday"
+    site.api("PUT", policy, {"policy": "# kept"}).raise_for_status()
+    assert site.example("Save a snapshot")["changed"]
+    assert site.example("Verify")["index"]
+    site.api("DELETE", policy).raise_for_status()
+    assert site.example("Roll back")["backup_file"]
+    assert site.api("GET", policy).ok
+    for server in site.servers.values():
+        server.wipe()
+        server.start()
+    (site.place / "old").mkdir()
+    old_keys = (site.place / "init.json").rename(site.place / "old" / "init.json")
+    site.initialise()
+    site.grow("n2", "n3")
+    assert site.example("Restore the data of another")["foreign"]
+    old_keys.replace(site.place / "init.json")
+    assert site.api("GET", policy).ok
+
+
+def test_key_command(site: Site) -> None:
+    command = site.place / "keep-shares"
+    command.write_text(KEY_COMMAND)
+    command.chmod(0o700)
+    assert not site.example("Store the unseal keys")["diff"]["after"]["sealed"]
+
+
+@pytest.mark.skipif(not keepers.there(), reason="needs GnuPG")
+def test_key_holders(site: Site) -> None:
+    with tempfile.TemporaryDirectory(prefix="gpg-") as directory:
+        for name in ("ann", "bob", "eve"):
+            holder = keepers.Keeper(name, pathlib.Path(directory) / name)
+            (site.place / f"{name}.asc").write_bytes(holder.public_key.read_bytes())
+            holder.close()
+    assert len(site.example("Give each of three")["share_files"]) == 3
+
+
+def test_auto_unseal(site: Site) -> None:
+    if site.vault:
+        pytest.skip("Vault has no static seal")
+    site.start_first_server(seal={"static": {"current_key_id": "one", "current_key": os.urandom(32).hex()}})
+    site.example("Initialise an auto-unseal")
+    assert len(json.loads((site.place / "init.json").read_text())["recovery_keys"]) == 5
+
+
+@pytest.mark.parametrize("site", ["BAO_BIN"], indirect=True)  # holdfast would need PostgreSQL.
+def test_ha_storage(site: Site) -> None:
+    raft = {"path": str(site.place / "n1" / "data"), "node_id": "n1", "performance_multiplier": "1"}
+    site.start_first_server(storage={"file": {"path": str(site.place / "storage")}}, ha_storage={"raft": raft})
+    assert site.example("Activate Raft")["diff"]["after"]["members"]
