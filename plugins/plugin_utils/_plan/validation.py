@@ -16,7 +16,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
 from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
@@ -223,6 +223,20 @@ def check_key_encryption(plan: Plan) -> str:
     return f"{error}. Nothing was restored" if error else ""
 
 
+def check_token_password(plan: Plan) -> str:
+    """Refuse a run that would change servers first, and then fail because it cannot decrypt its token."""
+    if plan.playbook not in NEEDS_TOKEN_LATE or not plan.paths.certificates.known:  # Without a CA, no token is sent.
+        return ""
+    keys = plan.paths.keys
+    if keys.token_command or not _secret_files.is_encrypted(keys.token_file):
+        return ""
+    try:
+        _secret_files.read(keys.token_file)
+    except KeyStoreError as exc:
+        return f"{exc}. Nothing was changed"
+    return ""
+
+
 def check_old_keys_directory(plan: Plan) -> str:
     """Refuse to keep the keys of old snapshots inside holdfast_state_dir, which is deleted with the cluster, or inside a job."""
     places = plan.paths
@@ -412,6 +426,7 @@ def snapshot_given(plan: Plan) -> str:
     return plan.variables.path("holdfast_snapshot_file")
 
 
+NEEDS_TOKEN_LATE = ("build", "grow", "upgrade", "rotate_certificates", "rolling_restart", "recover_quorum")
 BUILD = (check_managed_servers, check_unique_settings, check_ca_change_covers_all, check_pgp_keys_with_seal, check_seal_key_storage)
 SCHEDULE = (check_schedule, check_timer_can_run)
 RULES: dict[str, tuple[Rule, ...]] = {
@@ -457,4 +472,5 @@ RULES: dict[str, tuple[Rule, ...]] = {
 
 def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
-    return next(filter(None, (rule(plan) for rule in (check_local_cluster, check_in_service, *RULES[plan.playbook]))), "")
+    rules = (check_local_cluster, check_in_service, *RULES[plan.playbook], check_token_password)
+    return next(filter(None, (rule(plan) for rule in rules)), "")

@@ -98,5 +98,13 @@ def test_an_encrypted_seal_key_is_not_rotated_without_its_password(tmp_path: pat
     assert "cannot be encrypted" in first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
 
 
+def test_a_build_without_the_password_of_its_token_is_refused(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "ca.pem").touch()
+    (tmp_path / "init.json").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
+    paths = {"holdfast_secrets_dir": str(tmp_path), "holdfast_pki_dir": str(tmp_path)}
+    assert "cannot be decrypted" in first_error(plan("build", **paths))
+    assert not first_error(plan("build", holdfast_token="s.other", **paths))
+
+
 def test_every_playbook_has_its_rules() -> None:
     assert set(RULES) == {path.stem for path in (ROOT / "playbooks").glob("*.yml")}
