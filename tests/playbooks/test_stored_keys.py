@@ -21,15 +21,18 @@ from single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal, until
 
 sys.path.insert(0, str(collections_path()))
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import KeyLocation
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import metadata
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
 from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import VaultCipher
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES
 
@@ -247,3 +250,25 @@ def test_a_seal_migration_may_end_just_before_the_keys_are_submitted(seal: str, 
         outdated = dataclasses.replace(read_node(client), migrates=True)
         unseal.submit(client, outdated, server.shares())
         assert read_node(client).sealed is stays_sealed
+
+
+def test_an_interrupted_rekey_resumes_from_encrypted_files(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    vault = VaultLib([("default", VaultSecret(b"blue kettle"))])
+    monkeypatch.setattr(_secret_files, "cipher", VaultCipher(vault))
+    store = KeyLocation.store
+
+    def store_and_stop(location: KeyLocation, content: bytes) -> None:
+        store(location, content)
+        raise KeyboardInterrupt
+
+    with SingleServer(HOLDFAST, tmp_path) as server:
+        server.keys.write_bytes(vault.encrypt(server.keys.read_bytes()))
+        with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+            patch.setattr(KeyLocation, "store", store_and_stop)
+            rekey(server, server.keys)
+        (backup,) = tmp_path.glob("before-rekey-*")
+        assert all(map(vault.is_encrypted, (backup.read_bytes(), server.keys.read_bytes())))
+        # After a checkout, an older backup can have the newer modification time.
+        (tmp_path / "before-rekey-20200101T000000Z-00000000.keys.json").write_text("ab" * 33)
+        rekey(server, server.keys)
+        assert server.makes_a_root_token(shares_in(vault.decrypt(server.keys.read_bytes())))
