@@ -10,3 +10,10 @@
         path: "{{ snapshot_file }}"
         state: restored
         shares_file: "{{ holdfast_api.shares_file }}"
+
+    - name: Wait until every server is healthy again
+      holdfast.raft.raft_gate:
+        members: "{{ member_urls }}"
+        node_id: "{{ item }}"
+        state: serving
+      loop: "{{ groups.holdfast }}"
