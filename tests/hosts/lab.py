@@ -226,6 +226,8 @@ class Lab:
             "ANSIBLE_HOME": str(self.home / ".ansible"),
             "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections_of(self.release)),
             "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # Only examples have it. Naming it hides this machine's configuration.
+            # A socket below the home can exceed the limit for its path. Each scenario has its own /run.
+            "ANSIBLE_SSH_CONTROL_PATH_DIR": f"/run/ansible-{self.controller}",
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_DIFF_ALWAYS": "true",
