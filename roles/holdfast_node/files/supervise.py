@@ -246,6 +246,7 @@ def supervise(options: argparse.Namespace, place: Place) -> None:
         if not was_ready:
             note(place.state, {"supervisor": os.getpid(), "failed": True})
             return
+        note(place.state, {**state, "ready": False})
         pause = rest(asked, 0.5 if time.monotonic() - began > STEADY else pause)
     place.state.unlink(missing_ok=True)
 

@@ -208,6 +208,17 @@ def test_readiness_refers_to_the_current_process(supervised: Supervised) -> None
     assert supervised.state["ready"] is False
 
 
+def test_a_process_that_has_ended_is_not_ready(supervised: Supervised) -> None:
+    program = supervised.server.with_name("program")
+    program.write_text('#!/bin/sh\nexec "$@"\n')
+    program.chmod(0o755)
+    pid = supervised.result("start", str(program), sys.executable, str(supervised.server), str(supervised.port))["pid"]
+    program.unlink()
+    os.kill(pid, signal.SIGKILL)
+    until(lambda: not supervised.state["ready"])
+    assert supervised.state["pid"] == pid
+
+
 def test_reload_signals_only_a_running_process(supervised: Supervised) -> None:
     assert supervised.result("reload") == {"changed": False}
     supervised.result("start")

@@ -1,0 +1,3 @@
+---
+bugfixes:
+  - holdfast_node role - without systemd, a server that had crashed counted as ready until it was started again.
