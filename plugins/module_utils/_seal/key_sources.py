@@ -25,6 +25,7 @@ LIKE_SHARE = re.compile(r"(?=.*[0-9])(?=.*[A-Za-z])[A-Za-z0-9+/]{20,}={0,2}")
 NAMED = re.compile(r"^[A-Za-z_][A-Za-z0-9_]*=(?=[^=])|^[A-Za-z0-9]*_[A-Za-z0-9_]*=$")
 ESCAPES = re.compile(r"\x1b\[[0-9;?]*[ -/]*[@-~]")  # terminal colour codes, which script(1) and tmux save
 KEY_LENGTHS = (32, 33)  # bytes of a cluster's only key, and of one share among several
+FINGERPRINT_LENGTH = 40  # characters; a note may name the PGP key of a key holder
 KEY_LABEL = re.compile(r"\b(Unseal|Recovery)\s+Key\s+(\d+)\s*(?:\([^)]*\)\s*)?:(.*)", re.IGNORECASE)
 ROOT_TOKEN = re.compile(r"(?im)^[^#\n]*?Initial Root Token:[ \t\xa0\"'`]*([^\s\"'`]+)|^[ \t]*root_token:[ \t\xa0\"']*([^\s\"']+)")
 PRINTED_COUNT = re.compile(r"initialized\s+with\s+(\d+)")
@@ -239,7 +240,9 @@ def _labelled_key(value: str) -> list[str]:
     candidates = _key_words(value)
     if keys := [word for word in candidates if _length(word) in KEY_LENGTHS]:
         return keys[:1]
-    if candidates or len(value.split()) == 1:
+    words = value.split()
+    damaged = any(word in words[0] or len(word) > FINGERPRINT_LENGTH for word in candidates)
+    if damaged or len(words) == 1:
         return [value.strip().strip("\"'")]
     return []
 

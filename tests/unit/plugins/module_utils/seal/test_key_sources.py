@@ -82,6 +82,7 @@ EDITED = {
     "notes": f"Unseal Key 1: {A} (safe A)\nUnseal Key 2: {B}\nUnseal Key 3: {C}, Eva # away{TOKEN_LINE}",
     "other labels": f"- Unseal Key 1 (Ann): `{A}`\nunseal key 2: {B}\nEva: {C}{TOKEN_LINE}",
     "wrapped": f"Unseal Key 1:\n{A}\nUnseal Key 2:\n{B}\nUnseal Key 3:\n{C}{TOKEN_LINE}",
+    "a fingerprint": f"Unseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\nUnseal Key 4: with Bob, PGP {'4F2A' * 10}{TOKEN_LINE}",
     "one handed out": f"Unseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\nUnseal Key 4: with Bob{TOKEN_LINE}",
     "kubectl": f'{KUBECTL}{{"level": "info"}}\n{INIT_JSON}\nConnection closed.\n',
     "YAML": f"{KUBECTL}recovery_keys_b64: []\nroot_token: s.root\nunseal_keys_b64:\n- {A} # Ann\n- '{B}'\n- {C}\n"
