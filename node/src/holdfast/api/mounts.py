@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.api.tune import CONFIG_NAMES, config_of
+from holdfast.api.tune import CONFIG_NAMES, TUNE_ROUTE, config_of
 from holdfast.auth.registry import AUTH
 from holdfast.core.core import HoldfastCore
 from holdfast.core.mounts.entry import AUTH_PATH, BUILT_IN, MountEntry
@@ -18,7 +18,7 @@ from holdfast.core.upgrade_guard import require_format
 from holdfast.engines.registry import ENGINES
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
-from holdfast.logical.ignored import refuse_restrictions, unrecognized
+from holdfast.logical.ignored import surplus_warnings
 from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
@@ -92,12 +92,11 @@ async def _enable(core: HoldfastCore, request: Request) -> Response | None:
         table="auth" if auth else "mounts",
     )
     config = fields.mapping(data, "config") or {}
-    ignored = [name for name in config if config[name] and name not in CONFIG_NAMES]
-    refuse_restrictions(ignored)
     entry.config = config_of(entry, config, mounts.limits)
     require_format(core.cluster, kind.since, f"a mount of {kind.kind}")
     await mounts.enable(entry)
-    warnings = unrecognized([f"config.{name}" for name in ignored])
+    ignored = {name: value for name, value in config.items() if name not in CONFIG_NAMES}
+    warnings = surplus_warnings(ignored, TUNE_ROUTE, prefix="config.")
     return Response(warnings=warnings) if warnings else None
 
 
@@ -154,6 +153,8 @@ _MOUNT = (
     Parameter("seal_wrap", "bool", "Stored, but has no effect."),
     *(Parameter(name, help="Not supported.") for name in _UNSUPPORTED),
 )
+_READ_ONLY = ("accessor", "uuid", "running_plugin_version", "running_sha256", "deprecation_status")
+_LIMITS_ADVICE = "use config.max_lease_ttl, or set the limit in a role"
 
 ROUTES = (
     Route("sys/mounts", {_READ: _list}, "List the mounted secrets engines."),
@@ -162,6 +163,8 @@ ROUTES = (
         {_READ: _read, _UPDATE: _enable, _DELETE: _disable},
         "Mount a secrets engine, read its entry, or remove it with its data. auth/PATH reads that of an auth method.",
         parameters=_MOUNT,
+        read_only=_READ_ONLY,
+        limits_advice=_LIMITS_ADVICE,
     ),
     Route("sys/auth", {_READ: _list}, "List the auth methods."),
     Route(
@@ -171,6 +174,8 @@ ROUTES = (
         sudo=frozenset(Operation),
         grants=Grants.POSSIBLY,
         parameters=_MOUNT,
+        read_only=_READ_ONLY,
+        limits_advice=_LIMITS_ADVICE,
     ),
     Route(
         "sys/internal/ui/mounts",

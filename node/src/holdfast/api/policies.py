@@ -146,6 +146,8 @@ ROUTES = (
         parameters=_POLICY,
         caseless=_NAME,
         grants=Grants.ALWAYS,
+        defines_access=True,
+        read_only=("version", "modified"),
     ),
     Route("sys/policy", {_READ: _list_legacy, _LIST: _list_legacy}, "List the policies (legacy endpoint)."),
     Route(
@@ -164,6 +166,8 @@ ROUTES = (
         ),
         caseless=_NAME,
         grants=Grants.ALWAYS,
+        defines_access=True,
+        read_only=("version", "modified"),
     ),
     Route(
         "sys/capabilities",

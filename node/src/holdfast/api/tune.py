@@ -184,11 +184,17 @@ _TUNE = (
     ),
 )
 CONFIG_NAMES = {item.name for item in _TUNE} - {"description", "options"}  # The fields that `config_of` reads.
-_TUNE_ROUTE = Route(
+TUNE_ROUTE = Route(
     "sys/mounts/*path/tune",
     {Operation.READ: _read, Operation.UPDATE: _tune},
     "Read or change the settings of a mount.",
     parameters=_TUNE,
+    read_only=(
+        "user_lockout_threshold",
+        "user_lockout_duration",
+        "user_lockout_counter_reset_duration",
+        "user_lockout_disable",
+    ),
 )
 
-ROUTES = (_TUNE_ROUTE, replace(_TUNE_ROUTE, path="sys/auth/*path/tune", sudo=frozenset(Operation)))
+ROUTES = (TUNE_ROUTE, replace(TUNE_ROUTE, path="sys/auth/*path/tune", sudo=frozenset(Operation)))

@@ -19,7 +19,7 @@ from holdfast.auth.role_method import SETTINGS, RoleMethod, shared_routes
 from holdfast.auth.signatures import ALGORITHMS, InvalidToken
 from holdfast.auth.types import AuthRequest, LoginResponse
 from holdfast.framework.records import Record
-from holdfast.framework.routes import UPDATE, MountRoute, Routes
+from holdfast.framework.routes import LOGIN_LIMITS, UPDATE, MountRoute, Routes
 from holdfast.framework.schema import Field, Schema
 from holdfast.logical import fields, globs
 from holdfast.logical.path_spec import MAX_JWT_CHARS, MAX_PEM_CHARS, Parameter
@@ -218,5 +218,6 @@ class Kubernetes(RoleMethod):
                 Parameter("jwt", help="The token.", longest=MAX_JWT_CHARS),
             ),
             login=True,
+            limits_advice=LOGIN_LIMITS,
         ),
     )

@@ -119,6 +119,8 @@ def shared_routes(config: Schema, role: Schema) -> tuple[MountRoute, ...]:
             "Read the settings, or replace all of them.",
             parameters=config.parameters,
             stores=True,
+            defines_access=True,
+            read_only=("token_reviewer_jwt_set", "status"),
         ),
         MountRoute("role", {LIST: RoleMethod._list_roles}, "List the roles.", parameters=PAGE),
         MountRoute(
@@ -129,5 +131,6 @@ def shared_routes(config: Schema, role: Schema) -> tuple[MountRoute, ...]:
             caseless=frozenset({"name"}),
             exists=RoleMethod._role_exists,
             grants=Grants.POSSIBLY,
+            defines_access=True,
         ),
     )

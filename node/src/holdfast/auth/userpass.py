@@ -25,7 +25,7 @@ from holdfast.auth.types import (
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.framework.pagination import PAGE, list_page
 from holdfast.framework.records import Record, encode, load, texts
-from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
+from holdfast.framework.routes import DELETE, LIST, LOGIN_LIMITS, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Grants, Parameter
@@ -144,7 +144,13 @@ class Userpass(AuthMethod):
 
     routes = Routes(
         MountRoute(
-            "login/:username", {UPDATE: _login}, "Log in.", parameters=_PASSWORD[:1], caseless=_NAME, login=True
+            "login/:username",
+            {UPDATE: _login},
+            "Log in.",
+            parameters=_PASSWORD[:1],
+            caseless=_NAME,
+            login=True,
+            limits_advice=LOGIN_LIMITS,
         ),
         MountRoute("users", {LIST: _list}, "List the users.", parameters=PAGE),
         MountRoute(
@@ -155,6 +161,7 @@ class Userpass(AuthMethod):
             caseless=_NAME,
             exists=_exists,
             grants=Grants.ALWAYS,
+            defines_access=True,
         ),
         MountRoute(
             "users/:username/password",
@@ -163,6 +170,7 @@ class Userpass(AuthMethod):
             parameters=_PASSWORD,
             caseless=_NAME,
             grants=Grants.POSSIBLY,
+            defines_access=True,
         ),
         MountRoute(
             "users/:username/policies",
@@ -171,6 +179,7 @@ class Userpass(AuthMethod):
             parameters=tuple(item for item in SETTINGS.parameters if item.name in _POLICIES),
             caseless=_NAME,
             grants=Grants.POSSIBLY,
+            defines_access=True,
         ),
     )
 

@@ -399,6 +399,7 @@ class Kv2(BackendType):
             "data/*path",
             {READ: _read, UPDATE: _write, PATCH: _patch, DELETE: _delete_latest},
             "Read a version of a secret, write a new one, or delete the latest.",
+            limits_advice="use delete_version_after or max_versions in the secret's metadata",
             parameters=(
                 Parameter("data", "map", "The secret."),
                 Parameter(
@@ -436,6 +437,14 @@ class Kv2(BackendType):
                 SCAN: _scan,
             },
             "Read or change a secret's metadata. A delete removes the secret with all its versions.",
+            read_only=(
+                "created_time",
+                "updated_time",
+                "current_version",
+                "oldest_version",
+                "current_metadata_version",
+                "versions",
+            ),
             parameters=(
                 *_CONFIG,
                 Parameter("custom_metadata", "map", "String metadata that is shown with the secret."),

@@ -15,6 +15,7 @@ from holdfast.logical.response import Operation, Response, denied
 READ, UPDATE, PATCH = Operation.READ, Operation.UPDATE, Operation.PATCH
 DELETE, LIST, SCAN = Operation.DELETE, Operation.LIST, Operation.SCAN
 NAME = r"\w[\w.-]*+(?<=\w)"  # OpenBao's pattern for role names and usernames.
+LOGIN_LIMITS = "set limits such as token_max_ttl in the role or user"  # The `limits_advice` of a login.
 NO_PARAMS: Mapping[str, str] = {}
 
 

@@ -45,6 +45,23 @@ _ENTITY_ALIAS = (
     Parameter("entity_id", help="A legacy alias of canonical_id.", same_as="canonical_id"),
     Parameter("custom_metadata", "map", "Strings that policies can use in identity templates."),
 )
+_READ_ONLY = (
+    "alias",
+    "aliases",
+    "creation_time",
+    "direct_group_ids",
+    "group_ids",
+    "inherited_group_ids",
+    "last_update_time",
+    "merged_entity_ids",
+    "merged_from_canonical_ids",
+    "metadata",
+    "modify_index",
+    "mount_path",
+    "mount_type",
+    "namespace_id",
+    "parent_group_ids",
+)
 _LOOKUP = tuple(Parameter(name) for name in ("id", "name", "alias_id", "alias_name", "alias_mount_accessor"))
 _NOT_SUPPORTED = {
     "oidc/": "identity tokens and acting as an OpenID provider are",
@@ -193,7 +210,7 @@ def _routes(kind: str, own: tuple[Parameter, ...], alias: tuple[Parameter, ...])
     paths = IdentityPaths
     one = {READ: paths._read, UPDATE: paths._write, DELETE: paths._delete}
     one_alias = {READ: paths._read_alias, UPDATE: paths._write_alias, DELETE: paths._delete_alias}
-    writing = partial(MountRoute, grants=Grants.POSSIBLY)
+    writing = partial(MountRoute, grants=Grants.POSSIBLY, defines_access=True, read_only=_READ_ONLY)
     yield writing(kind, {UPDATE: paths._write}, f"Create or change one {kind}.", parameters=own)
     yield MountRoute(f"{kind}/id", {LIST: paths._list_ids}, "List the IDs.", parameters=PAGE)
     yield writing(f"{kind}/id/:id", one, f"Read, change or delete one {kind}.", parameters=own)

@@ -65,6 +65,12 @@ class PathSpec(Generic[H]):
     - `stores`: whether the body may be as large as a storage value.
     - `any_fields`: whether the body may have arbitrary fields. Otherwise the handlers get only the `parameters`.
     - `grants`: whether a write lets its sender get further policies.
+
+    The remaining attributes say how undeclared fields are treated (logical/ignored.py):
+
+    - `defines_access`: whether a write defines a role or a similar object, so that an unknown restriction is refused.
+    - `read_only`: the fields that only a read returns. Clients write them back, which needs no warning.
+    - `limits_advice`: where to set a restriction that this path has no field for.
     """
 
     path: str
@@ -77,6 +83,9 @@ class PathSpec(Generic[H]):
     stores: bool = False
     any_fields: bool = False
     grants: Grants = Grants.NEVER
+    defines_access: bool = False
+    read_only: tuple[str, ...] = ()
+    limits_advice: str = ""
     parameter_names: frozenset[str] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:

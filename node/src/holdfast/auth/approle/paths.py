@@ -26,7 +26,7 @@ from holdfast.auth.types import (
 )
 from holdfast.framework.pagination import PAGE, list_page, listing, page_bounds
 from holdfast.framework.records import Record, seconds, texts
-from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, Exists, Handler, MountRoute, Routes
+from holdfast.framework.routes import DELETE, LIST, LOGIN_LIMITS, READ, UPDATE, Exists, Handler, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Grants, Parameter
@@ -58,6 +58,8 @@ def _role_route(
         caseless=frozenset({"role_name"}),
         exists=exists,
         grants=_GRANTS.get(path, Grants.NEVER),
+        defines_access=READ in handlers,  # The other paths are those of secret IDs.
+        limits_advice="set it in the role itself" if path else "",
     )
 
 
@@ -279,7 +281,14 @@ class AppRole(AuthMethod):
         return Response(warnings=[_TIDIED], status=202)
 
     routes = Routes(
-        MountRoute("login", {UPDATE: _login}, "Log in.", parameters=(_ROLE_ID, _SECRET_ID), login=True),
+        MountRoute(
+            "login",
+            {UPDATE: _login},
+            "Log in.",
+            parameters=(_ROLE_ID, _SECRET_ID),
+            login=True,
+            limits_advice=LOGIN_LIMITS,
+        ),
         MountRoute("role", {LIST: _list}, "List the roles.", parameters=PAGE),
         _role_route(
             "",

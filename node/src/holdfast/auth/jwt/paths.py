@@ -18,7 +18,7 @@ from holdfast.auth.role_method import SETTINGS, RoleMethod, shared_routes
 from holdfast.auth.signatures import ALGORITHMS, InvalidToken, pem_warnings
 from holdfast.auth.types import AuthRequest, LoginResponse, invalid_credentials
 from holdfast.framework.records import Record, seconds
-from holdfast.framework.routes import READ, UPDATE, MountRoute, Routes
+from holdfast.framework.routes import LOGIN_LIMITS, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View
 from holdfast.logical import fields
 from holdfast.logical.path_spec import MAX_JWT_CHARS, Parameter
@@ -180,6 +180,7 @@ class Jwt(RoleMethod):
             "Log in with a signed token.",
             parameters=(_ROLE, Parameter("jwt", help="The token.", longest=MAX_JWT_CHARS)),
             login=True,
+            limits_advice=LOGIN_LIMITS,
         ),
         MountRoute(
             "oidc/auth_url",

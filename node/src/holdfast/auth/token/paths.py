@@ -28,6 +28,7 @@ _TOKEN = Parameter("token", help="The token.")
 _UNUSED = Parameter("token", help="Ignored.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
 _INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
+_LIMITS_ADVICE = "use a token role, which has fields such as token_bound_cidrs and allowed_policies"
 _CREATE = (
     Parameter("id", help="A custom value for the token; needs sudo."),
     Parameter(
@@ -305,6 +306,7 @@ class TokenPaths(BackendType):
             "Create a child of the calling token.",
             parameters=_CREATE,
             grants=Grants.WITH_SUDO,
+            limits_advice=_LIMITS_ADVICE,
         ),
         MountRoute(
             "create-orphan",
@@ -312,8 +314,15 @@ class TokenPaths(BackendType):
             "Create a token without a parent.",
             parameters=_CREATE,
             grants=Grants.WITH_SUDO,
+            limits_advice=_LIMITS_ADVICE,
         ),
-        MountRoute("create/:role_name", {UPDATE: _create_with_role}, "Create a token with a role.", parameters=_CREATE),
+        MountRoute(
+            "create/:role_name",
+            {UPDATE: _create_with_role},
+            "Create a token with a role.",
+            parameters=_CREATE,
+            limits_advice=_LIMITS_ADVICE,
+        ),
         MountRoute("roles", {LIST: _list_roles}, "List the token roles.", parameters=PAGE),
         MountRoute(
             "roles/:role_name",
@@ -321,7 +330,9 @@ class TokenPaths(BackendType):
             "Write a token role, read its settings, or remove it.",
             parameters=roles.PARAMETERS,
             exists=_role_exists,
+            read_only=("name",),
             grants=Grants.POSSIBLY,
+            defines_access=True,
         ),
         MountRoute(
             "lookup-self",

@@ -347,7 +347,7 @@ class Pipeline:
         row, sent = request.mount_route or route, request.data
         checked = sent and not row.any_fields
         if checked and not sent.keys() <= row.parameter_names:
-            request.data = ignored.declared(operation, sent, row.parameter_names)
+            request.data = ignored.declared(operation, sent, row)
         try:
             response = await handler(self.core, request)
         finally:

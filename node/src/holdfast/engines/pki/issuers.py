@@ -186,6 +186,7 @@ ROUTES = (
         "issuer/:issuer_ref",
         {READ: _read, UPDATE: _write, PATCH: _write, DELETE: _delete},
         "Read, change or delete an issuer.",
+        defines_access=True,
         parameters=(
             Parameter("issuer_name", help="Its name."),
             Parameter(

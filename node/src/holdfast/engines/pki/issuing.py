@@ -166,6 +166,7 @@ ROUTES = (
         {READ: _read_role, UPDATE: _write_role, PATCH: _write_role, DELETE: _delete_role},
         "Read, replace, patch or delete a role.",
         parameters=ROLE.parameters,
+        defines_access=True,
     ),
     *(
         MountRoute(above + path, {UPDATE: handler}, summary, parameters=(*_LEAF, *more), stateless=_stores_nothing)

@@ -155,6 +155,7 @@ class Ssh(KeyEngine):
             {READ: _read_role, UPDATE: _write_role, DELETE: _delete_role},
             "Read, replace or delete a role.",
             parameters=roles.PARAMETERS,
+            defines_access=True,
         ),
         MountRoute(
             "sign/*role",

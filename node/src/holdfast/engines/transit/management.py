@@ -231,9 +231,16 @@ ROUTES = (
         {READ: _read, UPDATE: _create, DELETE: _delete},
         "Describe, create or delete a key.",
         parameters=_CREATION,
+        defines_access=True,
     ),
     MountRoute("keys/:name/rotate", {UPDATE: _rotate}, "Add a version to a key."),
-    MountRoute("keys/:name/config", {UPDATE: _configure}, "Change a key's settings.", parameters=SETTINGS.parameters),
+    MountRoute(
+        "keys/:name/config",
+        {UPDATE: _configure},
+        "Change a key's settings.",
+        parameters=SETTINGS.parameters,
+        defines_access=True,
+    ),
     MountRoute(
         "keys/:name/trim",
         {UPDATE: _trim},

@@ -11,7 +11,9 @@ import pytest
 from holdfast.auth.registry import AUTH
 from holdfast.core.request import BodyFormat, Request
 from holdfast.engines.registry import ENGINES
+from holdfast.logical.ignored import is_empty
 from holdfast.logical.path_spec import Grants
+from holdfast.logical.response import Operation
 
 
 @pytest.fixture
@@ -67,10 +69,16 @@ async def test_a_route_with_a_field_for_policies_or_members_says_that_it_grants(
         ("auth/token/roles/a", {"orphann": True}, 200, "[orphann]"),
         ("auth/token/roles/a", {"orphann": False, "bound_claims": None, "role_name": "a"}, 204, ""),
         ("auth/token/roles/a", {"bound_claims": {"a": "b"}}, 400, "cannot enforce bound_claims"),
-        ("auth/token/create", {"token_bound_cidrs": "10.0.0.0/8"}, 400, "cannot enforce token_bound_cidrs"),
+        ("auth/token/create", {"token_bound_cidrs": "10.0.0.0/8"}, 200, "no effect here; use a token role"),
+        ("auth/token/create", {"ttl": "1h", "max_ttl": "4h"}, 200, "max_ttl has no effect here; use explicit_max_ttl"),
+        ("auth/token/roles/a", {"max_ttl": "4h"}, 400, "cannot enforce max_ttl; use token_explicit_max_ttl"),
+        ("auth/token/roles/a", {"max_ttl": "4h", "token_explicit_max_ttl": "5h"}, 400, "cannot enforce max_ttl"),
+        ("auth/token/roles/a", {"max_ttl": "4h", "token_explicit_max_ttl": "4h"}, 200, "max_ttl has no effect"),
+        ("auth/token/roles/a", {"max_ttl": "0", "disabled": "false", "name": "a"}, 204, ""),
+        ("sys/policies/acl/a", {"policy": "#", "version": 1, "modified": "2026-01-01T00:00:00Z"}, 204, ""),
         ("sys/policies/acl/a", {"policy": "#", "allow_wildcards_in_identity_templates": True}, 200, "allow_wildcards"),
         ("sys/mounts/a", {"type": "kv", "config": {"colour": "red", "plugin_name": ""}}, 200, "[config.colour]"),
-        ("sys/mounts/a", {"type": "kv", "config": {"max_ttl": "1h"}}, 400, "cannot enforce max_ttl"),
+        ("sys/mounts/a", {"type": "kv", "config": {"max_ttl": "1h"}}, 200, "use config.max_lease_ttl"),
         ("identity/group", {"disabled": True}, 400, "cannot enforce disabled"),
         ("identity/lookup/entity", {"name": "nobody", "other": 1}, 204, ""),
     ],
@@ -80,3 +88,41 @@ async def test_an_ignored_setting_is_named(dev: Any, path: str, body: Any, statu
     found, answer = await dev.call("POST", path, body)
     assert (found, text in str(answer)) == (status, True), answer
     assert status != 400 or await dev.stored() == before
+
+
+async def test_every_role_and_user_refuses_a_restriction_that_it_would_ignore(dev: Any, routes: Any) -> None:
+    paths = [path for path, _ in routes if re.search(r"/(roles?|users)/name$", path)]
+    assert len(paths) >= 8
+    for path in paths:
+        status, response = await dev.call("POST", path, {"bound_planets": "earth"})
+        assert (status, "cannot enforce bound_planets" in str(response)) == (400, True), path
+
+
+async def test_no_request_of_an_application_is_refused_for_a_surplus_field(dev: Any, routes: Any) -> None:
+    of_applications = re.compile(r"/(login|create|renew|lookup|data|metadata|issue|sign|encrypt|wrapping)\b|secret-id$")
+    paths = [path for path, route in routes if of_applications.search(path) and Operation.UPDATE in route.handlers]
+    paths.remove("auth/approle/role/name/bind-secret-id")  # This is a setting of the role.
+    assert len(paths) > 25
+    for path in paths:
+        _, response = await dev.call("POST", path, {"bound_planets": "earth"})
+        assert "cannot enforce" not in str(response), path
+
+
+@pytest.mark.parametrize(
+    ("field", "advice"), [("secret_id_num_uses", "use num_uses"), ("token_num_uses", "set it in the role itself")]
+)
+async def test_a_secret_id_names_the_field_that_works(dev: Any, field: str, advice: str) -> None:
+    await dev.done("POST", "sys/auth/approle", {"type": "approle"})
+    await dev.done("POST", "auth/approle/role/web", {})
+    response = await dev.done("POST", "auth/approle/role/web/secret-id", {field: 1})
+    assert response["warnings"][1:] == [f"{field} has no effect here; {advice}"]
+
+
+@pytest.mark.parametrize("value", [None, 0, False, [], {}, [""], "", " ", "0", "0s", "0h0m0s", "False", "[]", "null"])
+def test_empty_values(value: object) -> None:
+    assert is_empty(value)
+
+
+@pytest.mark.parametrize("value", [1, True, ["0"], "10", "01", "0.5", "0h1m", "true", "0.0.0.0/8"])
+def test_values_that_set_something(value: object) -> None:
+    assert not is_empty(value)
