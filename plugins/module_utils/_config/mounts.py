@@ -91,8 +91,6 @@ def declared(entry: Entry) -> Fields:
     for name in data.get("options", {}):  # Servers store any option, so the comparison cannot find this typing error.
         if name != "version" and (hint := suggestion(str(name).lower(), ["version"])):
             raise RaftError(f"{entry.path}: a mount has no option {name}{hint}")
-        if place := place_of_option(name):
-            raise RaftError(f"{entry.path}: {name} has no effect in options; it belongs in {place}")
     if "config" in data:  # A server lists its own default as 0.
         data["config"] = {name: 0 if name.endswith("_ttl") and value == "system" else value for name, value in data["config"].items()}
     if version := KV_ALIASES.get(str(data.get("type"))):

@@ -79,15 +79,6 @@ def check(entry: Entry, table: mounts.Table) -> None:
         raise RaftError(f"{prefix} is a KV version 2 mount, so the secret's path is {prefix}data/{rest}, with its keys in data.data")
     if version == 2 and rest.startswith("data/") and entry.present and not isinstance(entry.body.get("data"), dict):
         raise RaftError(f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: VALUE}}}}")
-    if version == 2 and rest.startswith("data/"):
-        options = entry.body.get("options")
-        if ignored := sorted({*entry.body, *(options if isinstance(options, dict) else ())} - {"data", "options", "cas"}):
-            raise RaftError(
-                f"{ignored[0]} has no effect in {entry.path}; keys belong in data.data, and limits in {prefix}metadata/{rest[5:]}"
-            )
-    is_connection = table.get(prefix, {}).get("type") == "database" and rest.startswith("config/")  # It stores any field.
-    if is_connection and (ignored := sorted(name for name in entry.body if "ttl" in str(name).lower().split("_"))):
-        raise RaftError(f"{ignored[0]} has no effect in {entry.path}; it belongs in the connection's roles")
     if not version and (name := next((name for name in SECRET_FIELDS if name in entry.data), "")):
         raise RaftError(f"{name} of {entry.path} is a secret that the server never returns; move it from data to write_only")
 

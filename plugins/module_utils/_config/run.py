@@ -17,7 +17,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import capabili
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._config import accessors, identity, mounts, objects, pruning, spelling
+from ansible_collections.holdfast.raft.plugins.module_utils._config import (
+    accessors,
+    identity,
+    misplaced,
+    mounts,
+    objects,
+    pruning,
+    spelling,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.client import ConfigClient
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Configuration, Entry, suggestion
@@ -56,11 +64,14 @@ class Run:
                 f"{unknown[0]} cannot be sent again, because no entry below a mount has that path{suggestion(unknown[0], paths)}"
             )
         for entry in self._mounts:
+            self.warnings += misplaced.check_mount(entry, self._table)
             mounts.check(entry, self._table)
         future = self._future_table()
         for entry in self._objects:
             objects.check(entry, future)
             self.warnings += accessors.check(entry, future)
+            compare = functools.partial(self._compare, self.client, entry, future)
+            self.warnings += misplaced.check_object(entry, future, compare)
         self._check_names(future)
         identity.check(self.client, self._objects, future)
         self._check_absent()

@@ -19,7 +19,6 @@ ANY_HOME = ("status", "seal")  # They must work in an emergency, and write nothi
 READING = ("unseal", "drill", "recover_secrets", "export_config", "policies")  # An empty home misleads none of them.
 # These give the servers no value from the inventory, so a generated secret is not used.
 NOT_APPLYING = (*ANY_HOME, *READING, "snapshot", "shrink", "clean", "decommission", "renew_certificates")
-CONFIGURING = ("build", "configure")  # Only these apply holdfast_config.
 ADOPT = "run this job once with holdfast_adopt_home=true"
 
 

@@ -153,6 +153,11 @@ class Plan:
         """Return whether the data is in PostgreSQL. Raft then only elects the active server (ha_storage)."""
         return self.variables.text("holdfast_storage", "raft") != "raft"
 
+    @property
+    def applies_config(self) -> bool:
+        """Return whether the playbook applies holdfast_config. Those that only share the plays of build do not."""
+        return self.playbook in ("build", "configure") and not self.variables.text("_hf_part_of")
+
     @functools.cached_property
     def has_config(self) -> bool:
         """Return whether the inventory declares API objects, or paths to prune."""

@@ -21,7 +21,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown i
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unseen import UnseenVariables, import_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by, variable_errors
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 
@@ -50,7 +49,7 @@ class TaskVariables:
         names = used_by(plan.playbook)
         if plan.rotates_seal_key:
             names |= used_by("build")
-        if plan.playbook not in jobs.CONFIGURING:  # A secret that it generates must not stop a recovery.
+        if not plan.applies_config:  # A secret that it generates must not stop a recovery.
             names -= {"holdfast_config"}
         for host, variables in self._of_hosts(plan.play_hosts):
             for warning in ignored_variable_warnings(variables):

@@ -15,7 +15,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
-from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, mounts, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, misplaced, mounts, pruning
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
@@ -357,7 +357,9 @@ def check_snapshot_storage(plan: Plan) -> str:
 
 
 def check_config(plan: Plan) -> str:
-    """Refuse an invalid holdfast_config or holdfast_config_prune."""
+    """Refuse an invalid holdfast_config or holdfast_config_prune, if the playbook applies them."""
+    if not plan.applies_config:
+        return ""
     variable = "holdfast_config"
     try:
         for entry in entries.parse(plan.variables.value(variable) or []):
@@ -372,6 +374,17 @@ def check_config(plan: Plan) -> str:
             f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. Nothing was changed. "
             "If you want that, set holdfast_config to []"
         )
+    return ""
+
+
+def check_new_mounts(plan: Plan) -> str:
+    """Refuse limits without effect in the mounts of a cluster that does not exist yet, and so has stored none."""
+    try:
+        for entry in entries.parse(plan.variables.value("holdfast_config") or []):
+            if entry.is_mount:
+                misplaced.check_mount(entry, {})
+    except RaftError as exc:
+        return f"Nothing was changed, because holdfast_config is invalid: {exc}"
     return ""
 
 

@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_new_mounts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall, ports, restarts
 
 # Variables of the holdfast_pki role that the playbooks also read.
@@ -98,12 +99,14 @@ def _will_serve(plan: Plan, found: ModuleResult) -> bool:
 
 
 def _configures(plan: Plan, found: ModuleResult) -> bool:
-    """Return whether the run applies holdfast_config. Raise RaftError if it has no token for that.
+    """Return whether the run applies holdfast_config. Raise RaftError if it has no token for that, or would be refused.
 
     The playbooks that share the plays of build never configure, so their tokens need no permission for it.
     """
-    if plan.playbook != "build" or plan.variables.text("_hf_part_of") or not plan.has_config:
+    if not plan.applies_config or not plan.has_config:
         return False
+    if not found["initialized"] and (error := check_new_mounts(plan)):
+        raise RaftError(error)
     if found["initialized"] and not found["token"]:
         raise RaftError(
             "holdfast_config needs a token that may read the membership and write the declared paths, and this controller has none. "
