@@ -99,7 +99,7 @@ snapshot: plays ## Save a snapshot of the local cluster in snapshots/
 .PHONY: stop
 stop: plays ## Stop one local server, such as NODE=n2; `make cluster` restarts and unseals it
 	@[ -n "$(NODE)" ] || { echo "Say which one, such as: make stop NODE=n2"; exit 1; }
-	@$(BIN)/python tools/local_cluster.py "$(STATE)" "$(NODE)"
+	@$(BIN)/python -m tools.local_cluster "$(STATE)" "$(NODE)"
 	@echo "$(NODE) is stopped. make cluster starts it again."
 
 .PHONY: clean
@@ -123,7 +123,7 @@ distclean: clean ## Run `make clean` and also remove .venv/
 
 .PHONY: demo
 demo: venv ## Demonstrate building, growing, shrinking, backing up and restoring a cluster; MODE=ha_storage uses PostgreSQL
-	$(BIN)/python tools/demo.py $(MODE)
+	$(BIN)/python -m tools.demo $(MODE)
 
 .PHONY: check
 check: venv ## Run the linters and type checks
@@ -140,7 +140,6 @@ TYPES = cd build && ../$(BIN)/mypy --strict --explicit-package-bases --namespace
 check-collection:
 	$(TYPES)
 	PYTHONPATH=build $(BIN)/lint-imports --no-cache
-	cd tests && ../$(BIN)/mypy --strict --ignore-missing-imports -p hosts
 	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
 	@# _export runs only on the controller.
 	vermin -t=3.8- --no-tips --violations -q --exclude-regex /_export/ plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
@@ -155,7 +154,7 @@ FAST_NODE_TESTS := -m "not ($(SLOW))"
 SLOW_NODE_TESTS := -m "$(SLOW)" --durations=12
 FAST_TESTS := -m "not (gate or live or $(SLOW))"
 SLOW_TESTS := -m "not (gate or live) and ($(SLOW))" --durations=12
-TESTS := tests/live tests/playbooks tests/unit
+TESTS := tests/live tests/playbooks tests/servers tests/unit
 PARTS := $(BIN)/python -m tools.ci.run_targets
 
 .PHONY: test
@@ -181,11 +180,11 @@ test-node-slow: venv
 
 .PHONY: test-collection-fast
 test-collection-fast: venv
-	$(PYTEST) $(FAST_TESTS) tests/playbooks tests/unit
+	$(PYTEST) $(FAST_TESTS) tests/playbooks tests/servers tests/unit
 
 .PHONY: test-collection-slow
 test-collection-slow: venv
-	$(PYTEST) $(SLOW_TESTS) tests/playbooks tests/unit
+	$(PYTEST) $(SLOW_TESTS) tests/playbooks tests/servers tests/unit
 
 .PHONY: quick
 quick: venv ## Lint the files that differ from origin/main and run the fast unit tests (about three minutes)

@@ -23,9 +23,9 @@ import requests
 from bench import snapshots
 from bench.bench import ROOT, LocalCluster, certificate
 
-sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests" / "playbooks")]
+sys.path.append(str(ROOT / "tests"))
 
-from migrations import BUILD, MOVE, Pair, Side
+from framework.migrations import BUILD, MOVE, Pair, Side
 
 
 def generate(place: Path, count: int) -> list[str]:

@@ -19,10 +19,11 @@ from pathlib import Path
 
 from bench.bench import ROOT
 
-sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests" / "playbooks")]
+sys.path.append(str(ROOT / "tests"))
 
-from drills import Drill, RecoverSecrets, save
-from single_server import HOLDFAST, SingleServer, until
+from framework.drills import Drill, RecoverSecrets, save
+from framework.single_server import HOLDFAST, SingleServer
+from framework.waiting import until
 
 CONNECTIONS = 8
 

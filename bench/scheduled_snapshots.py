@@ -16,13 +16,13 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
-sys.path += [str(ROOT / "tools"), str(ROOT / "tests" / "playbooks")]
+sys.path.append(str(ROOT / "tests"))
 
-import live_server
-import s3_server
-from local_cluster import free_base
-from scheduled import ScheduledJob
-from single_server import HOLDFAST, SingleServer
+from framework import s3_server
+from framework.scheduled import ScheduledJob
+from framework.single_server import HOLDFAST, SingleServer
+from tools import live_server
+from tools.local_cluster import free_base
 
 _SIZES = (100, 1000)
 _VALUE_BYTES = 250_000

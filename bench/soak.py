@@ -27,10 +27,10 @@ from cryptography import x509
 from bench.bench import ROOT, LocalCluster, Server, accepted, memory
 from bench.engines import CSR, HOLDFAST, prepared
 
-sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests" / "playbooks")]
+sys.path.append(str(ROOT / "tests"))
 
-from scheduled import ScheduledJob
-from single_server import Api, SingleServer
+from framework.scheduled import ScheduledJob
+from framework.single_server import Api, SingleServer
 
 ROUNDS = 21  # Each has one kill.
 PAUSE_S = 0.1  # Between two operations of one client.

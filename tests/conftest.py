@@ -5,10 +5,15 @@ from __future__ import annotations
 
 import os
 import pathlib
+import sys
 
 import pytest
 
-LIVE = pathlib.Path(__file__).parent / "live"
+sys.path.append(str(pathlib.Path(__file__).parent))  # ansible-test does not add it.
+
+from framework import ROOT
+
+LIVE = ROOT / "tests" / "live"
 MARKERS = (
     "slow: takes several seconds, or needs a large program such as promtool",
     "root(reason): needs root, and is skipped without it",

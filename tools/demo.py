@@ -17,8 +17,10 @@ import time
 import typing as t
 
 import requests
-from local_cluster import ROOT, LocalCluster, PlayFailed, Recap, build_archive
-from local_database import Postgres, keep_data_in, programs
+
+from tools.checkout import ROOT
+from tools.local_cluster import LocalCluster, PlayFailed, Recap, build_archive
+from tools.local_database import Postgres, keep_data_in, programs
 
 MODES = ("raft", "ha_storage")
 SECRETS = 1000

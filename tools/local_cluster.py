@@ -19,7 +19,8 @@ import typing as t
 import requests
 import yaml
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+from tools.checkout import ROOT, collections_path
+
 RELEASED_PORTS = 26000  # The stored clusters of `make test-released` listen in this range.
 RESERVATIONS: list[socket.socket] = []  # Held until this process ends; see free_base.
 RECAP = re.compile(r"^(\S+)\s+: ok=(\d+)\s+changed=(\d+)\s+unreachable=(\d+)\s+failed=(\d+)", re.MULTILINE)
@@ -54,11 +55,7 @@ class LocalCluster:
     def environment(self) -> dict[str, str]:
         """Return the environment variables for playbook runs."""
         return {
-            **os.environ,
-            "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
-            "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
-            "ANSIBLE_HOME": str(self.state / "ansible"),
-            "ANSIBLE_NOCOLOR": "1",
+            **controller_environment(self.state / "ansible"),
             "HOLDFAST_STATE_DIR": str(self.state / "cluster"),
             "HOLDFAST_BASE_PORT": str(self.base),
             "HOLDFAST_NODE_ARCHIVE": self.archive,
@@ -164,37 +161,38 @@ def stop(state: pathlib.Path, name: str) -> None:
         time.sleep(0.1)
 
 
-def collections_path() -> pathlib.Path:
-    """Return the directory to use as ANSIBLE_COLLECTIONS_PATH for this checkout. Create the symlink in it if necessary."""
-    if ROOT.parts[-3:] == ("ansible_collections", "holdfast", "raft"):
-        return ROOT.parents[2]
-    link = ROOT / "build" / "ansible_collections" / "holdfast" / "raft"
-    link.parent.mkdir(parents=True, exist_ok=True)
-    if not link.is_symlink():
-        link.symlink_to("../../..")
-    return ROOT / "build"
+def controller_environment(ansible_home: pathlib.Path) -> dict[str, str]:
+    """Return the environment in which Ansible uses this checkout."""
+    return {
+        **os.environ,
+        "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
+        "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
+        "ANSIBLE_HOME": str(ansible_home),
+        "ANSIBLE_NOCOLOR": "1",
+    }
 
 
 def free_base() -> int:
-    """Return the first port of a free range for five servers.
+    """Return the first port of a range for five servers, which is reserved until this process ends."""
+    bases = [base for base in range(20000, 31000, 50) if base != RELEASED_PORTS]
+    base, reservation = reserve_ports(bases, [10 * node + offset for node in range(5) for offset in (0, 1)])
+    RESERVATIONS.append(reservation)
+    return base
 
-    The servers start much later. An abstract socket reserves the range against other test processes until then.
-    """
-    bases = range(20000, 31000, 50)
+
+def reserve_ports(bases: t.Sequence[int], offsets: t.Sequence[int]) -> tuple[int, socket.socket]:
+    """Return one of `bases` whose ports are free, and a socket that keeps other tests from choosing it while it is open."""
     for base in random.sample(bases, len(bases)):
-        if base == RELEASED_PORTS:
-            continue
         reservation = socket.socket(socket.AF_UNIX)
         try:
             reservation.bind(f"\0holdfast-test-ports-{base}")
-            for port in (base + 10 * node + offset for node in range(5) for offset in (0, 1)):
+            for offset in offsets:
                 with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", port))
+                    probe.bind(("127.0.0.1", base + offset))
         except OSError:
             reservation.close()
             continue
-        RESERVATIONS.append(reservation)
-        return base
+        return base, reservation
     raise PlayFailed("no free ports found on 127.0.0.1")
 
 

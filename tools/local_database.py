@@ -5,7 +5,8 @@ from __future__ import annotations
 
 import sys
 
-from local_cluster import ROOT, LocalCluster
+from tools.checkout import ROOT
+from tools.local_cluster import LocalCluster
 
 sys.path.append(str(ROOT / "node" / "tests"))
 

@@ -7,12 +7,11 @@ import shutil
 import typing as t
 
 import pytest
+from framework import oidc_provider
 from playwright.sync_api import Browser, Page, expect
 from tests.browser.chromium import chromium, press, screenshot, tab
 from tests.browser.servers import cluster_with_ui, visit, write
 from tests.integration.harness import Server
-
-from tools import oidc_provider
 
 pytestmark = pytest.mark.skipif(not shutil.which("npm"), reason="there is no npm to install an OpenID provider")
 OWN_FOLDER = 'path "secret/data/people/{{identity.entity.aliases.%s.name}}/*" { capabilities = ["read", "update"] }'

@@ -14,13 +14,11 @@ import typing as t
 
 import pytest
 import yaml
+from framework import ROOT, kubernetes_api, oidc_provider
 from tests.client.ways import Cluster, client
 from tests.integration.harness import wait_for
 from tests.ports import free_ports
 
-from tools import kubernetes_api, oidc_provider
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 BAO = os.environ.get("BAO_BIN") or os.environ.get("VAULT_BIN", "")
 HOLDFAST = str(pathlib.Path(sys.executable).with_name("holdfast"))
 needs_npm = pytest.mark.skipif(not shutil.which("npm"), reason="there is no npm to install an OpenID provider")

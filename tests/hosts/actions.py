@@ -92,7 +92,7 @@ class Actions:
         self._lab.succeed(cluster)
 
     def use(self, host: str) -> None:
-        """Fill the cluster through this host with every engine and auth method of tests/playbooks/used_vault.py."""
+        """Fill the cluster through this host with every engine and auth method of tests/framework/used_vault.py."""
         headers = {"X-Vault-Token": json.loads(self._lab.keys.read_text())["root_token"]}
 
         def write(path: str, **body: t.Any) -> t.Any:

@@ -10,31 +10,25 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import time
-import typing as t
 
-from .packages import ROOT
+from framework import s3_server
+
+from tools import live_server
 
 PORT = 9000
 COMPLETE = re.compile(r"(?m)^.*-(\w{8})-(\d{8}T\d{6}Z)\.snap\.sha256$")
 
 
-def _tools() -> tuple[t.Any, t.Any]:
-    sys.path.append(str(ROOT / "tools"))
-    return __import__("live_server"), __import__("s3_server")
-
-
 def program() -> str:
     """Return the path of the S3 server's program, or "" if it cannot be installed. Call it once before the network is cut off."""
-    return str(_tools()[0].seaweedfs())
+    return live_server.seaweedfs()
 
 
 class Bucket:
     """A bucket on an S3 server that runs until the scenario ends."""
 
     def __init__(self, home: pathlib.Path, address: str) -> None:
-        s3_server = _tools()[1]
         self._running = contextlib.ExitStack()
         endpoint = self._running.enter_context(s3_server.running(program(), home, PORT, address))
         self.target = f":s3:{s3_server.BUCKET}/production"

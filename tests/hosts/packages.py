@@ -14,13 +14,12 @@ import sys
 import tarfile
 import zipfile
 
+from framework import ROOT
+from framework.release_mirror import Mirror, Signer
+
+from tools.live_server import release as release_file
+
 from .images import Failed, image
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tools"))
-
-from live_server import release as release_file
-from release_mirror import Mirror, Signer
 
 # The platforms that holdfast_node detects on the images, in the format of build_archive.py.
 # Python 3.12 is that of the AWX jobs, which install the converter.

@@ -6,73 +6,15 @@ from __future__ import annotations
 import json
 import os
 import pathlib
-import shutil
-import socket
 import subprocess
-import sys
-import time
 import typing as t
 
 import pytest
-import requests
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "build")]
+from framework.processes import FAST, ServerProcess
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_join
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import CONNECTION, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import make_tls
-
-# The fastest election and autopilot settings that both products allow.
-FAST = {"performance_multiplier": "1", "autopilot_reconcile_interval": "1s", "autopilot_update_interval": "500ms"}
-
-
-class Server:
-    """A server that stores its data in `place` and uses the certificate there."""
-
-    def __init__(self, place: pathlib.Path, node_id: str, tuning: t.Mapping[str, str] | None = None) -> None:
-        self.place, self.node_id = place / node_id.replace("/", "-"), node_id
-        sockets = [socket.create_server(("127.0.0.1", 0)) for _socket in range(2)]
-        self.api, cluster = (item.getsockname()[1] for item in sockets)
-        for item in sockets:
-            item.close()
-        self.url = f"https://127.0.0.1:{self.api}"
-        self.process: subprocess.Popen[bytes] | None = None
-        (self.place / "data").mkdir(parents=True)
-        self.address = f"127.0.0.1:{cluster}"
-        tls = {"tls_cert_file": str(place / "server.pem"), "tls_key_file": str(place / "server.key")}
-        listener = {"address": f"127.0.0.1:{self.api}", "cluster_address": self.address, **tls}
-        configuration = {
-            "storage": {"raft": {"path": str(self.place / "data"), "node_id": node_id, **(tuning or FAST)}},
-            "listener": {"tcp": listener},
-            "api_addr": self.url,
-            "cluster_addr": f"https://{self.address}",
-            "disable_mlock": True,  # Vault requires this setting.
-        }
-        (self.place / "config.json").write_text(json.dumps(configuration))
-
-    def start(self) -> Server:
-        with (self.place / "log").open("ab") as log:
-            command = [os.environ["BAO_BIN"], "server", f"-config={self.place / 'config.json'}"]
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, env={"HOME": str(self.place)})
-        deadline = time.monotonic() + 60
-        while time.monotonic() < deadline and self.process.poll() is None:
-            try:
-                requests.get(f"{self.url}/v1/sys/seal-status", timeout=5)
-                return self
-            except requests.ConnectionError:
-                time.sleep(0.1)
-        raise AssertionError((self.place / "log").read_text()[-2000:])
-
-    def stop(self) -> None:
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
-
-    def wipe(self) -> None:
-        self.stop()
-        shutil.rmtree(self.place / "data")
-        (self.place / "data").mkdir()
 
 
 class Bao:
@@ -80,13 +22,19 @@ class Bao:
 
     def __init__(self, place: pathlib.Path) -> None:
         self.place = make_tls(place)
-        self.servers: dict[str, Server] = {}
+        self.servers: dict[str, ServerProcess] = {}
         version = subprocess.run([os.environ["BAO_BIN"], "version"], capture_output=True, text=True, check=True).stdout
         self.vault = version.startswith("Vault")
 
-    def __getitem__(self, node_id: str) -> Server:
+    def add(self, node_id: str, tuning: t.Mapping[str, str] = FAST) -> ServerProcess:
+        """Add a server that is not started yet."""
+        home = self.place / node_id.replace("/", "-")
+        self.servers[node_id] = ServerProcess(os.environ["BAO_BIN"], home, node_id, self.place / "server.pem", tuning)
+        return self.servers[node_id]
+
+    def __getitem__(self, node_id: str) -> ServerProcess:
         if node_id not in self.servers:
-            self.servers[node_id] = Server(self.place, node_id).start()
+            self.add(node_id).start()
         return self.servers[node_id]
 
     @property

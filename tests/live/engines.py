@@ -6,16 +6,10 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
-import sys
 import typing as t
 
-from ansible_collections.holdfast.raft.tests.live.installed import ROOT
-
-sys.path.append(str(ROOT / "tests" / "playbooks"))
-
-from single_server import HOLDFAST, SingleServer
-
-IS_VAULT = os.environ.get("BAO_BIN", "").endswith("vault")
+from framework.products import IS_VAULT
+from framework.single_server import HOLDFAST, SingleServer
 
 
 class Server(SingleServer):
@@ -24,9 +18,6 @@ class Server(SingleServer):
         response = self.request("POST", path, body)
         assert response.status_code < 500 or self.program != HOLDFAST, response.text
         return (response.json()["data"] if response.text else None) or {} if response.ok else None
-
-    def read(self, path: str) -> t.Any:
-        return self.request("GET", path).json()["data"]
 
 
 @contextlib.contextmanager

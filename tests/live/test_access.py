@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import random
-import sys
 import typing as t
 
 import pytest
@@ -17,11 +16,8 @@ import requests
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: access is not compared", allow_module_level=True)
 
-from ansible_collections.holdfast.raft.tests.live.installed import ROOT
 
-sys.path.append(str(ROOT / "tests" / "playbooks"))
-
-from single_server import HOLDFAST, SingleServer
+from framework.single_server import HOLDFAST, SingleServer
 
 ENTITIES, GROUPS, POLICIES, ROLES = ["ann", "bob", "cy"], ["g1", "g2", "g3", "g4"], ["p1", "p2", "p3", "p4"], ["r1", "r2"]
 FOLDERS = ["ann", "bob", "g1", "shared"]

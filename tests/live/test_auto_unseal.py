@@ -7,72 +7,42 @@ import json
 import os
 import pathlib
 import stat
-import subprocess
-import time
 import typing as t
 
 import pytest
-import requests
+from framework.single_server import transit_seal
 
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: none unseals another", allow_module_level=True)
 
-from live_server import release
-from local_cluster import LocalCluster, free_base
+from framework.processes import FAST
 
 from ansible_collections.holdfast.raft.plugins.modules import audit_devices
-from ansible_collections.holdfast.raft.tests.live.conftest import FAST
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
 
-TOKEN = "planted"
 NAMES = ("n1", "n2", "n3")
 
 
 @pytest.fixture
-def unsealer(tmp_path: pathlib.Path) -> t.Iterator[str]:
-    """Provide the address of a server that has a key in its `transit` engine."""
-    url = f"http://127.0.0.1:{free_base()}"
-    command = [
-        os.environ["BAO_BIN"],
-        "server",
-        "-dev",
-        f"-dev-listen-address={url[7:]}",
-        f"-dev-root-token-id={TOKEN}",
-        "-dev-no-store-token",
-    ]
-    with (tmp_path / "unsealer.log").open("w") as log:
-        process = subprocess.Popen(command, stdout=log, stderr=log, env={"HOME": str(tmp_path)})
-    try:
-        session = requests.Session()
-        session.trust_env = False
-        session.headers["X-Vault-Token"] = TOKEN
-        deadline = time.monotonic() + 60
-        while True:
-            try:
-                if session.post(f"{url}/v1/sys/mounts/transit", json={"type": "transit"}, timeout=5).ok:
-                    break
-            except requests.ConnectionError:
-                assert time.monotonic() < deadline, (tmp_path / "unsealer.log").read_text()
-            time.sleep(0.1)
-        session.post(f"{url}/v1/transit/keys/unseal", timeout=5).raise_for_status()
-        yield url
-    finally:
-        process.terminate()
-        process.wait()
+def seal(tmp_path: pathlib.Path) -> t.Iterator[dict[str, str]]:
+    with transit_seal(os.environ["BAO_BIN"], tmp_path / "service") as settings:
+        yield settings
 
 
-def test_a_cluster_with_a_transit_seal_is_managed_without_leaking_secrets(tmp_path: pathlib.Path, unsealer: str) -> None:
+def test_a_cluster_with_a_transit_seal_is_managed_without_leaking_secrets(tmp_path: pathlib.Path, seal: dict[str, str]) -> None:
     path = release(os.environ["BAO_BIN"], tmp_path)
     cluster = LocalCluster(tmp_path / "state", str(path))
     log = tmp_path / "audit" / "requests.log"
     device = {"type": "file", "options": {"file_path": str(log)}}
     cluster.variables = {
         "holdfast_node_storage_settings": FAST,
-        "holdfast_seal": {"transit": {"address": unsealer, "token": TOKEN, "key_name": "unseal", "mount_path": "transit/"}},
+        "holdfast_seal": {"transit": seal},
         "holdfast_audit": [device],
     }
     try:
-        assert TOKEN not in cluster.play("build", "-vvv", "--diff").output
+        assert seal["token"] not in cluster.play("build", "-vvv", "--diff").output
         configurations = list((cluster.state / "cluster").glob("etc/n*/*.hcl"))
         assert [stat.S_IMODE(path.stat().st_mode) for path in configurations] == [0o600] * 3
         assert "recovery_keys_base64" in json.loads(cluster.shares_file.read_text())
@@ -80,7 +50,7 @@ def test_a_cluster_with_a_transit_seal_is_managed_without_leaking_secrets(tmp_pa
         cluster.variables["holdfast_node_settings"] = {"default_lease_ttl": "24h"}
         pids = [cluster.pid(name) for name in NAMES]
         done = cluster.play("build", "-vvv", "--diff")
-        assert TOKEN not in done.output
+        assert seal["token"] not in done.output
         assert not set(pids) & {cluster.pid(name) for name in NAMES}, "they were restarted, and opened without shares"
         assert cluster.play("build").changed == 0
         wish = {"url": cluster.url("n1"), "ca_cert": str(cluster.ca_cert), "token_file": str(cluster.shares_file)}

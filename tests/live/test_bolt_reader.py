@@ -18,12 +18,15 @@ import requests
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True)
 
+from framework.processes import ServerProcess
+from framework.waiting import until
+
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery import bolt
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import read_log
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, RaftLog, Unreadable
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
-from ansible_collections.holdfast.raft.tests.live.conftest import Bao, Server
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import in_time, run_module
+from ansible_collections.holdfast.raft.tests.live.conftest import Bao
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 
 PAGE_SIZE = os.sysconf("SC_PAGESIZE")
 
@@ -35,39 +38,37 @@ class Written(t.NamedTuple):
     expected: RaftLog
 
 
-def started(bao: Bao, name: str, **storage: str) -> tuple[Server, requests.Session]:
+def started(bao: Bao, name: str, **storage: str) -> tuple[ServerProcess, requests.Session]:
     """Start a cluster of one server with these storage settings and a KV mount."""
-    server = bao.servers[name] = Server(bao.place, name)
-    configuration = json.loads((server.place / "config.json").read_text())
-    configuration["storage"]["raft"].update(storage)
-    (server.place / "config.json").write_text(json.dumps(configuration))
-    keys = server.place / "init.json"
+    server = bao.add(name)
+    server.configuration["storage"]["raft"].update(storage)
+    keys = server.home / "init.json"
     run_module(raft_bootstrap.main, {"url": server.start().url, "unseal": True, "shares_file": str(keys), "ca_cert": bao.ca})
     session = requests.Session()
     session.headers["X-Vault-Token"] = json.loads(keys.read_text())["root_token"]
-    assert in_time(lambda: session.get(f"{server.url}/v1/sys/mounts").ok)
+    until(lambda: session.get(f"{server.url}/v1/sys/mounts").ok)
     session.post(f"{server.url}/v1/sys/mounts/kv", json={"type": "kv"}).raise_for_status()
     return server, session
 
 
-def killed(server: Server, session: requests.Session) -> Written:
+def killed(server: ServerProcess, session: requests.Session) -> Written:
     """Kill the server once the reader agrees with it. The server may still write entries of its own."""
     found: list[RaftLog] = []
 
     def agrees() -> bool:
         state = session.get(f"{server.url}/v1/sys/storage/raft/autopilot/state").json().get("data") or {"servers": {}}
         own = state["servers"].get(server.node_id, {})
-        log = read_log(str(server.place / "data"))
+        log = read_log(str(server.home / "data"))
         if log and log.position == (own.get("last_term"), own.get("last_index")):
             found.append(log)
         return bool(found)
 
-    assert in_time(agrees)
+    until(agrees)
     server.stop()
     assert found[0].members == (Peer(server.node_id, server.address, True),)
-    last = bolt.read(str(server.place / "data"))
+    last = bolt.read(str(server.home / "data"))
     assert last.position >= found[0].position
-    return Written(server.place / "data", last)
+    return Written(server.home / "data", last)
 
 
 def entries(data: pathlib.Path) -> list[bytes]:
@@ -105,8 +106,8 @@ def test_entries_that_are_not_applied_yet_count(bao: Bao, large: Written, copy: 
     """The state of a server that was never initialised stands for one that has applied nothing."""
     empty = bao["empty"]
     empty.stop()
-    assert read_log(str(empty.place / "data")) is None
-    shutil.copy(empty.place / "data" / bolt.STATE, copy)
+    assert read_log(str(empty.home / "data")) is None
+    shutil.copy(empty.home / "data" / bolt.STATE, copy)
     assert bolt.read(str(copy)) == large.expected
 
 
@@ -117,10 +118,10 @@ def test_an_empty_log_has_the_position_of_its_snapshot(bao: Bao) -> None:
 
     def is_empty() -> bool:
         with contextlib.suppress(ValueError, struct.error):  # The server is writing.
-            sizes.append(len(entries(server.place / "data")))
+            sizes.append(len(entries(server.home / "data")))
         return 0 in sizes
 
-    assert in_time(is_empty)
+    until(is_empty)
     assert killed(server, session).expected.position > (1, 10)
 
 

@@ -13,9 +13,10 @@ if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: snapshots are not tried on it", allow_module_level=True)
 
 import requests
+from framework.processes import FAST_ELECTION, ServerProcess
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_seal, raft_snapshot, raft_unseal
-from ansible_collections.holdfast.raft.tests.live.conftest import Bao, Server
+from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 ONE = {"secret_shares": 1, "secret_threshold": 1}
@@ -25,19 +26,18 @@ def keys(bao: Bao, name: str) -> str:
     return str(bao.place / f"{name}.json")
 
 
-def started(bao: Bao, name: str, key: str = "") -> Server:
+def started(bao: Bao, name: str, key: str = "") -> ServerProcess:
     """Start a new server. If `key` is given, seal it with that transit key on the server `keeper`."""
     # Autopilot keeps its default intervals. Vault 2.0.1 can deadlock if a restore stops autopilot just as an interval ends.
-    server = bao.servers[name] = Server(bao.place, name, {"performance_multiplier": "1"})
+    server = bao.add(name, FAST_ELECTION)
     if key:
-        path = server.place / "config.json"
         token = json.loads((bao.place / "keeper.json").read_text())["root_token"]
         seal = {"transit": {"address": bao["keeper"].url, "token": token, "key_name": key, "mount_path": "transit/", "tls_ca_cert": bao.ca}}
-        path.write_text(json.dumps({**json.loads(path.read_text()), "seal": seal}))
+        server.configuration["seal"] = seal
     return server.start()
 
 
-def built(bao: Bao, name: str, key: str = "") -> Server:
+def built(bao: Bao, name: str, key: str = "") -> ServerProcess:
     """Build a single-server cluster, with the same seal as `started`."""
     server = started(bao, name, key)
     run_module(raft_bootstrap.main, {"url": server.url, "shares_file": keys(bao, name), "unseal": True, **ONE})

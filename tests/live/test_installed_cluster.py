@@ -16,7 +16,7 @@ import yaml
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: the playbooks are not tried on it", allow_module_level=True)
 
-from ansible_collections.holdfast.raft.tests.live.installed import Installed, Writer
+from framework.installed import Installed, Writer
 
 
 @pytest.fixture(scope="module")

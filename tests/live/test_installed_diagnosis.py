@@ -6,7 +6,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import sys
 import typing as t
 
 import pytest
@@ -15,11 +14,8 @@ if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: none is diagnosed", allow_module_level=True)
 
 
-from ansible_collections.holdfast.raft.tests.live.installed import ROOT, Installed
-
-sys.path.append(str(ROOT / "tests" / "playbooks"))
-
-from broken_clusters import Operator
+from framework.broken_clusters import Operator
+from framework.installed import Installed
 
 pytestmark = pytest.mark.gate
 

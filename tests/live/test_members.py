@@ -14,10 +14,11 @@ if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: lost members are not tried on it", allow_module_level=True)
 
 import requests
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_gate, raft_info, raft_peer, raft_step_down, raft_unseal
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, in_time, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.inventory.test_cluster_inventory import listed, plain
 
 ALL = FIRST, SECOND, THIRD = ("vault/0", "vault/1", "vault/2")
@@ -46,7 +47,7 @@ def test_the_inventory_has_sealed_and_stopped_members(bao: Bao) -> None:
         bao[gone].stop()
         if starts:
             bao[gone].start()
-        assert in_time(lambda: not members(bao, leader)[gone]["api_address"])
+        until(lambda: not members(bao, leader)[gone]["api_address"])
         found, said = listed(bao.place, "a.holdfast.yml", BAO_TOKEN=bao.token)
         hosts = {name: {key: plain(value) for key, value in host.items()} for name, host in found["_meta"]["hostvars"].items()}
         assert {name: host["holdfast_node_api_addr"] for name, host in hosts.items()} == urls, said
@@ -64,7 +65,7 @@ def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
     requests.put(last, json={"a": "b"}, headers=headers, timeout=20).raise_for_status()
     bao[FIRST].stop()
     bao[SECOND].stop()
-    assert in_time(lambda: not requests.get(f"{bao[THIRD].url}/v1/sys/leader", timeout=20).json().get("is_self"))
+    until(lambda: not requests.get(f"{bao[THIRD].url}/v1/sys/leader", timeout=20).json().get("is_self"))
     urls = {node_id: bao[node_id].url for node_id in ALL}
     with pytest.raises(ModuleFailed, match="no leader found"):
         run_module(raft_peer.main, bao.options(*ALL, node_ids=[FIRST, SECOND], state="absent", wait_timeout=5))
@@ -78,11 +79,11 @@ def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
     assert all(advice in text for text in stopped)
 
     bao[THIRD].stop()
-    alone = [{"id": THIRD, "address": bao[THIRD].address, "non_voter": False}]
-    (bao[THIRD].place / "data" / "raft" / "peers.json").write_text(json.dumps(alone))
+    alone = [{"id": THIRD, "address": bao[THIRD].cluster_address, "non_voter": False}]
+    (bao[THIRD].home / "data" / "raft" / "peers.json").write_text(json.dumps(alone))
     bao[THIRD].start()
     run_module(raft_unseal.main, {"url": [bao[THIRD].url], **bao.keys})
-    assert in_time(lambda: list(members(bao, THIRD)) == [THIRD])
+    until(lambda: list(members(bao, THIRD)) == [THIRD])
     assert requests.get(last, headers=headers, timeout=20).json()["data"] == {"a": "b"}
     bao[FIRST].wipe()
     bao[FIRST].start()

@@ -8,17 +8,17 @@ import json
 import os
 import pathlib
 import re
-import sys
 import tempfile
 import typing as t
 
-import keepers
 import pytest
 import requests
 import yaml
+from framework import keepers
+from framework.single_server import HOLDFAST
+from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.tests.live.conftest import Bao, Server
+from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import CONNECTION, run_module
 
 MODULES = {
@@ -27,7 +27,6 @@ MODULES = {
 }
 EXAMPLES = [(name, task) for name, module in MODULES.items() for task in yaml.safe_load(module.EXAMPLES)]
 HOSTS = {"10.0.0.1": "n1", "10.0.0.2": "n2", "10.0.0.3": "n3", "10.1.0.1": "far1", "balancer.example": "n1"}
-HOLDFAST = str(pathlib.Path(sys.executable).with_name("holdfast"))
 KEY_COMMAND = '#!/bin/sh\nif [ "$2" = store ]; then cat > "$0.$1"; elif [ -f "$0.$1" ]; then cat "$0.$1"; fi\n'
 
 
@@ -38,7 +37,7 @@ class Site(Bao):
         """Run the example whose name starts with `title`, and return its result."""
         ((module, task),) = [entry for entry in EXAMPLES if entry[1]["name"].startswith(title)]
         text = json.dumps(task[f"holdfast.raft.raft_{module}"])
-        text = text.replace('port": 8200', f'port": {self["n1"].api}').replace("vault.example", "localhost")
+        text = text.replace('port": 8200', f'port": {self["n1"].port}').replace("vault.example", "localhost")
         text = re.sub(r"https://([\w.]+):8200", lambda match: self[HOSTS[match[1]]].url, text)
         text = text.replace("holdfast/n2.", "holdfast/server.")
         directories = r"~/\.holdfast|/etc/pki/holdfast|/var/backups/holdfast|/usr/local/bin|{{ inventory_dir }}/keys"
@@ -61,9 +60,8 @@ class Site(Bao):
 
     def start_first_server(self, **settings: object) -> None:
         """Start n1 with these top-level settings."""
-        server = self.servers["n1"] = Server(self.place, "n1")
-        path = server.place / "config.json"
-        path.write_text(json.dumps({**json.loads(path.read_text()), **settings}))
+        server = self.add("n1")
+        server.configuration.update(settings)
         server.start()
 
 
@@ -116,7 +114,7 @@ def test_discovery(site: Site) -> None:
     site.initialise()
     assert site.example("Let a holdfast server discover")["changed"]
     url = f"{site['n2'].url}/v1/sys/seal-status"
-    Waiter(30).until(lambda: requests.get(url, timeout=5).json()["initialized"], bool, "n2 to find the cluster")
+    until(lambda: requests.get(url, timeout=5).json()["initialized"])
 
 
 def test_snapshots(site: Site) -> None:

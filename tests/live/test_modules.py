@@ -17,7 +17,8 @@ import pytest
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: the modules are not tried on it", allow_module_level=True)
 
-from keepers import Keeper
+from framework.keepers import Keeper
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
@@ -37,7 +38,7 @@ from ansible_collections.holdfast.raft.plugins.modules import (
     raft_upgrade,
 )
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, in_time, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 ALL = ("n1", "n2", "n3")
 
@@ -165,7 +166,7 @@ def test_a_restore_completes_while_clients_write(bao: Bao) -> None:
     def all_write() -> bool:
         """Return whether every client completes another write."""
         written.clear()
-        return in_time(lambda: len(set(written)) == len(writers))
+        return until(lambda: len(set(written)) == len(writers))
 
     writers = [threading.Thread(target=write) for _writer in range(4)]
     for writer in writers:

@@ -12,10 +12,10 @@ import pytest
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True)
 
-from live_server import release
-from local_cluster import LocalCluster
+from framework.processes import FAST
 
-from ansible_collections.holdfast.raft.tests.live.conftest import FAST
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
 
 
 @pytest.fixture

@@ -15,7 +15,9 @@ from cryptography.hazmat.primitives.asymmetric import ec
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: PKI is not compared", allow_module_level=True)
 
-from ansible_collections.holdfast.raft.tests.live.engines import IS_VAULT, both, shared
+from framework.products import IS_VAULT
+
+from ansible_collections.holdfast.raft.tests.live.engines import both, shared
 
 KEY = ec.generate_private_key(ec.SECP256R1())
 UPN = "1.3.6.1.4.1.311.20.2.3"

@@ -14,14 +14,14 @@ import pytest
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True)
 
-from live_server import release
-from local_cluster import LocalCluster
+from framework import quorum_loss
+from framework.installed import Installed
+from framework.interruptions import killed_at
+from framework.processes import FAST
+from framework.waiting import until
 
-from ansible_collections.holdfast.raft.tests.live.conftest import FAST
-from ansible_collections.holdfast.raft.tests.live.installed import Installed
-from ansible_collections.holdfast.raft.tests.playbooks import quorum_loss
-from ansible_collections.holdfast.raft.tests.playbooks.test_interrupted import killed_at
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import in_time
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 CONFIRMED = ("-e", "holdfast_confirm=production")
@@ -66,7 +66,7 @@ def test_unmanaged_servers_without_data_join_the_survivor(installed: Installed) 
         shutil.rmtree(installed.place / "units" / host / "data")
     (installed.place / "units" / "vault1" / "data").mkdir()
     installed.systemctl("start", "vault1")
-    assert in_time(lambda: not installed.ask("GET", "sys/leader", host="vault2").json().get("is_self"))
+    until(lambda: not installed.ask("GET", "sys/leader", host="vault2").json().get("is_self"))
     run = installed.play("recover_quorum", *CONFIRMED)
     assert run.status == 0, run.text
     assert installed.members() == {"sec-1", "sec-2", "sec-3"}

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import typing as t
 
@@ -12,11 +11,11 @@ import pytest
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao: ha_storage is not tried on it", allow_module_level=True)
 
-from local_database import Postgres, programs
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_info
-from ansible_collections.holdfast.raft.tests.live.conftest import Bao, Server
+from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
+from tools.local_database import Postgres, programs
 
 ALL = ("n1", "n2")
 
@@ -35,12 +34,10 @@ def database(bao: Bao) -> t.Iterator[Postgres]:
 def test_a_second_server_joins_once(bao: Bao, database: Postgres) -> None:
     """OpenBao reports no index in this mode, which must not be mistaken for an incomplete join."""
     for node_id in ALL:
-        server = bao.servers[node_id] = Server(bao.place, node_id)
-        path = server.place / "config.json"
-        configuration = json.loads(path.read_text())
+        server = bao.add(node_id)
+        configuration = server.configuration
         configuration["ha_storage"] = configuration.pop("storage")
         configuration["storage"] = {"postgresql": {"connection_url": database.url(), "ha_enabled": "false"}}
-        path.write_text(json.dumps(configuration))
         if node_id == "n1":
             server.start()
             run_module(raft_bootstrap.main, {"url": server.url, "unseal": True, "ha_storage": True, **bao.keys})

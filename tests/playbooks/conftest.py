@@ -3,17 +3,12 @@
 
 from __future__ import annotations
 
-import pathlib
-import sys
 import typing as t
 
 import pytest
+from framework import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools"))
-sys.path.append(str(ROOT))
-
-from local_cluster import LocalCluster, build_archive
+from tools.local_cluster import LocalCluster, build_archive
 
 
 @pytest.fixture(scope="session")

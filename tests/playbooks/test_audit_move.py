@@ -7,7 +7,7 @@ import re
 
 import pytest
 import yaml
-from migrations import BUILD, MOVE, Pair, Side
+from framework.migrations import BUILD, MOVE, Pair, Side
 from test_migrate import program
 
 pytestmark = [pytest.mark.live, pytest.mark.gate]

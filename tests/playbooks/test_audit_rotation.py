@@ -13,16 +13,15 @@ import sys
 import threading
 
 import pytest
-from live_server import release
-from local_cluster import collections_path, free_base
-from single_server import Api, until
-
-sys.path.insert(0, str(collections_path()))
+from framework.single_server import Api
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import logrotate
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Packages
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
+from tools.live_server import release
+from tools.local_cluster import free_base
 
 pytestmark = [
     pytest.mark.gate,

@@ -18,8 +18,10 @@ import typing as t
 
 import pytest
 import yaml
-from local_cluster import ROOT, LocalCluster, collections_path
+from framework import ROOT
 
+from tools.checkout import collections_path
+from tools.local_cluster import LocalCluster
 from tools.release import checks
 
 pytestmark = pytest.mark.slow

@@ -6,8 +6,10 @@ from __future__ import annotations
 import pathlib
 
 import pytest
-from manual import PRODUCTS, blocks, production, run_commands, set_variables
-from single_server import HOLDFAST, Api, until
+from framework.manual import blocks, production, run_commands, set_variables
+from framework.products import PRODUCTS
+from framework.single_server import HOLDFAST, Api
+from framework.waiting import until
 
 pytestmark = pytest.mark.gate
 

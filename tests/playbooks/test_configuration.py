@@ -8,12 +8,12 @@ import pathlib
 import re
 import typing as t
 
-import configurations
 import pytest
 import yaml
-from configurations import LIVE, PASSWORD, RULES, absent, apply, entry, exists, login, settles
-from local_cluster import ROOT
-from single_server import Api, SingleServer
+from framework import ROOT, configurations
+from framework.configurations import PASSWORD, RULES, absent, apply, entry, exists, login, settles
+from framework.products import LIVE
+from framework.single_server import Api, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.modules import api_objects
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed

@@ -7,8 +7,8 @@ import pathlib
 import sys
 
 import pytest
-from local_cluster import LocalCluster
 
+from tools.local_cluster import LocalCluster
 from tools.release import checks
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,8 @@ import pathlib
 import shutil
 
 import pytest
-from local_cluster import LocalCluster
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

@@ -13,20 +13,17 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 import typing as t
 
 import pytest
-from broken_clusters import HOSTS, Victim, wait_for
-from live_server import release
-from local_cluster import LocalCluster, collections_path
-
-sys.path.insert(0, str(collections_path()))
+from framework.broken_clusters import HOSTS, Victim, wait_for
+from framework.processes import FAST
 
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
-from ansible_collections.holdfast.raft.tests.live.conftest import FAST
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 gate = pytest.mark.gate

@@ -11,7 +11,10 @@ import subprocess
 import typing as t
 
 import pytest
-from local_cluster import ROOT, LocalCluster, collections_path
+from framework import ROOT
+
+from tools.checkout import collections_path
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

@@ -18,23 +18,23 @@ import time
 import typing as t
 import zipfile
 
-import live_server
 import psycopg
 import pytest
-from archives import faulty_archive, release_0_2_archive
-from drills import SECRETS, VALUE, Drill, descendants, fill, is_running, needs_bwrap, save
-from local_cluster import ROOT, LocalCluster, build_archive
-from local_database import PASSWORD, Postgres, programs
-from manual import LIVE_GATE
-from scheduled import ScheduledJob, needs_rclone
-from single_server import HOLDFAST, Api, SingleServer, kms_seal, transit_seal, until
+from framework import ROOT
+from framework.archives import faulty_archive, release_0_2_archive
+from framework.drills import SECRETS, VALUE, Drill, descendants, fill, is_running, needs_bwrap, save
+from framework.products import IS_VAULT, LIVE, LIVE_GATE
+from framework.scheduled import ScheduledJob, needs_rclone
+from framework.single_server import HOLDFAST, Api, SingleServer, kms_seal, transit_seal
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
+from tools import live_server
+from tools.local_cluster import LocalCluster, build_archive
+from tools.local_database import PASSWORD, Postgres, programs
 
 pytestmark = [pytest.mark.slow, needs_bwrap, needs_rclone]
 gate = pytest.mark.gate
-LIVE = os.environ.get("BAO_BIN", "")
-IS_VAULT = LIVE.endswith("vault")
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]
 WITH_STATIC_SEAL = PRODUCTS[:1] if IS_VAULT else PRODUCTS
 any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])  # The product makes no difference.

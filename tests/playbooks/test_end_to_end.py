@@ -11,7 +11,8 @@ import subprocess
 import typing as t
 
 import pytest
-from local_cluster import LocalCluster
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cluster")]
 

@@ -12,8 +12,9 @@ import time
 import typing as t
 
 import pytest
-from manual import LIVE_GATE, blocks, production, set_variables
-from single_server import HOLDFAST, PROGRAMS, SingleServer
+from framework.manual import blocks, production, set_variables
+from framework.products import LIVE_GATE
+from framework.single_server import HOLDFAST, PROGRAMS, SingleServer
 
 SSHD = shutil.which("sshd", path="/usr/sbin:/usr/bin")
 

@@ -6,10 +6,11 @@ from __future__ import annotations
 import json
 
 import pytest
-from live_server import release
-from local_cluster import LocalCluster
-from manual import LIVE
-from single_server import until
+from framework.products import LIVE
+from framework.waiting import until
+
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

@@ -13,7 +13,9 @@ import sys
 
 import pytest
 import yaml
-from local_cluster import ROOT, LocalCluster
+from framework import ROOT
+
+from tools.local_cluster import LocalCluster
 
 PAGE = (ROOT / "docs" / "first-cluster.md").read_text()
 

@@ -10,8 +10,10 @@ import subprocess
 import sys
 
 import pytest
-from local_cluster import ROOT, collections_path
-from single_server import HOLDFAST, SingleServer
+from framework import ROOT
+from framework.single_server import HOLDFAST, SingleServer
+
+from tools.checkout import collections_path
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,9 @@ import sys
 import typing as t
 
 import pytest
-from local_cluster import ROOT, LocalCluster
+from framework import ROOT
 
+from tools.local_cluster import LocalCluster
 from tools.release.artefact import known
 
 pytestmark = pytest.mark.slow

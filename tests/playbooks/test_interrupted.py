@@ -7,48 +7,20 @@ test_size.py interrupts the first build.
 from __future__ import annotations
 
 import json
-import os
 import pathlib
 import re
-import signal
 import ssl
 import subprocess
 import sys
-import time
 import typing as t
 
 import pytest
-from local_cluster import LocalCluster
+from framework.interruptions import killed_at
+from framework.waiting import until
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
-
-
-def killed_at(cluster: LocalCluster, task: str, playbook: str, *arguments: str, nodes: int = 3, after: str = "") -> bool:
-    """Run a playbook, and kill it and its workers when it reaches `task` and then prints a line containing `after`.
-
-    Return False if the playbook finished instead, because a module that survived the previous kill had already done that part.
-    """
-    process = subprocess.Popen(
-        cluster.command(playbook, *arguments, nodes=nodes),
-        env={**cluster.environment, "PYTHONUNBUFFERED": "1"},
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        stdin=subprocess.DEVNULL,
-        text=True,
-        start_new_session=True,
-    )
-    output, seen = [], False
-    assert process.stdout is not None
-    for line in process.stdout:
-        output.append(line)
-        seen = seen or (line.startswith("TASK [") and task in line)
-        if seen and after in line:
-            os.killpg(process.pid, signal.SIGKILL)
-            break
-    process.stdout.close()
-    status = process.wait()
-    assert status in (0, -signal.SIGKILL), "".join(output)
-    return status != 0
 
 
 def serial_served(cluster: LocalCluster, name: str) -> str:
@@ -71,13 +43,6 @@ def test_a_run_killed_before_loading_a_new_certificate_is_resumed(cluster: Local
     assert cluster.play("build").changed == 1
     until(lambda: ssl.PEM_cert_to_DER_cert(serial_served(cluster, "n1")) == written)
     assert cluster.play("build").changed == 0
-
-
-def until(condition: t.Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 30
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
 
 
 def test_grow_killed_while_servers_join(cluster: LocalCluster) -> None:

@@ -9,9 +9,10 @@ import pathlib
 import subprocess
 
 import pytest
-from drills import needs_bwrap
-from local_cluster import collections_path
-from single_server import PROGRAMS
+from framework.drills import needs_bwrap
+from framework.single_server import PROGRAMS
+
+from tools.checkout import collections_path
 
 pytestmark = [pytest.mark.slow, needs_bwrap]
 

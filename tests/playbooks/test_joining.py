@@ -7,11 +7,12 @@ import hashlib
 import json
 import pathlib
 import subprocess
-import time
 import typing as t
 
 import pytest
-from local_cluster import LocalCluster
+from framework.waiting import until
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 
@@ -127,10 +128,7 @@ def test_a_server_discovers_its_cluster(cluster: LocalCluster) -> None:
     path = cluster.state / "role.yml"
     path.write_text(json.dumps([play]))
     cluster.play(str(path.with_suffix("")), *given(cluster), nodes=5)
-    deadline = time.monotonic() + 60
-    while not cluster.get("sys/seal-status", "n4")["initialized"]:
-        assert time.monotonic() < deadline, cluster.get("sys/storage/raft/join-status", "n4")
-        time.sleep(0.2)
+    until(lambda: cluster.get("sys/seal-status", "n4")["initialized"], lambda: cluster.get("sys/storage/raft/join-status", "n4"))
     assert cluster.get("sys/storage/raft/join-status", "n4")["pending"]
     assert "a cluster to join was found" in (cluster.state / "cluster" / "log" / "n4" / "holdfast.log").read_text()
     assert set(cluster.members()) == set(NODES)

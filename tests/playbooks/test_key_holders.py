@@ -8,11 +8,12 @@ import pathlib
 import tempfile
 import typing as t
 
-import keepers
 import pytest
-from keepers import Keeper
-from local_cluster import ROOT, LocalCluster, build_archive
-from single_server import until
+from framework import ROOT, keepers
+from framework.keepers import Keeper
+from framework.waiting import until
+
+from tools.local_cluster import LocalCluster, build_archive
 
 pytestmark = [pytest.mark.gate, pytest.mark.skipif(not keepers.there(), reason="needs GnuPG")]
 

@@ -9,14 +9,16 @@ import shutil
 import subprocess
 import sysconfig
 
-import live_server
 import pytest
-from drills import SECRETS, Drill, fill, needs_bwrap
-from local_cluster import ROOT, collections_path
-from scheduled import ScheduledJob, needs_rclone
-from single_server import SingleServer
+from framework import ROOT
+from framework.drills import SECRETS, Drill, fill, needs_bwrap
+from framework.products import LIVE
+from framework.scheduled import ScheduledJob, needs_rclone
+from framework.single_server import SingleServer
 
-LIVE = os.environ.get("BAO_BIN", "")
+from tools import live_server
+from tools.checkout import collections_path
+
 NOBODY = 65534
 
 

@@ -17,9 +17,12 @@ import subprocess
 import typing as t
 
 import pytest
-from local_cluster import LocalCluster, free_base
-from manual import LIVE_GATE, PRODUCTS, blocks, production, run_commands, set_variables
-from single_server import Api, shares_in, until
+from framework.manual import blocks, production, run_commands, set_variables
+from framework.products import LIVE_GATE, PRODUCTS
+from framework.single_server import Api, shares_in
+from framework.waiting import until
+
+from tools.local_cluster import LocalCluster, free_base
 
 HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}{os.pathsep}/usr/sbin")
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not HAPROXY, reason="haproxy is not installed")]

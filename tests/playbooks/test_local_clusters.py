@@ -9,7 +9,8 @@ import pathlib
 import sys
 
 import pytest
-from local_cluster import LocalCluster
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

@@ -11,16 +11,16 @@ import re
 import shutil
 import typing as t
 
-import live_server
 import psycopg
 import pytest
-import used_engines
-import used_vault
-from archives import release_0_2_archive
-from drills import needs_bwrap
-from local_database import PASSWORD, Postgres, programs
-from migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
-from single_server import Api, transit_seal
+from framework import used_engines, used_vault
+from framework.archives import release_0_2_archive
+from framework.drills import needs_bwrap
+from framework.migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
+from framework.single_server import Api, transit_seal
+
+from tools import live_server
+from tools.local_database import PASSWORD, Postgres, programs
 
 Clusters = t.Callable[..., Pair]
 ONE_KEY = {"holdfast_secret_shares": 1, "holdfast_secret_threshold": 1}

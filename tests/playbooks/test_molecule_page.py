@@ -10,7 +10,9 @@ import subprocess
 import sys
 
 import pytest
-from local_cluster import ROOT, collections_path
+from framework import ROOT
+
+from tools.checkout import collections_path
 
 pytestmark = pytest.mark.gate
 

@@ -20,25 +20,23 @@ import typing as t
 import pytest
 import requests
 import yaml
-from live_server import release
-from local_cluster import ROOT, LocalCluster
+from framework.waiting import until
+
+from tools.live_server import release
+from tools.local_cluster import ROOT, LocalCluster
 
 pytestmark = [
     pytest.mark.gate,
     pytest.mark.skipif(not shutil.which("prometheus"), reason="prometheus is missing; it comes with Debian's package prometheus"),
 ]
 HOSTS = ("n1", "n2", "n3")
-PATIENCE_S = 120
 FROM_NODE_EXPORTER = "Age of the newest stored snapshot"  # A local cluster has no snapshot job.
 DASHBOARD = json.loads((ROOT / "monitoring" / "dashboard.json").read_text())
 
 
 def eventually(read: t.Callable[[], object], expected: object) -> None:
     """Wait until `read` returns the expected value."""
-    deadline = time.monotonic() + PATIENCE_S
-    while (found := read()) != expected and time.monotonic() < deadline:
-        time.sleep(0.5)
-    assert found == expected
+    until(lambda: read() == expected, explain=lambda: f"{read()!r} instead of {expected!r}", ignore=())
 
 
 class Prometheus:

@@ -4,25 +4,21 @@
 from __future__ import annotations
 
 import datetime
-import importlib.util
 import json
 import os
 import pathlib
 import shutil
 import signal
 import socket
-import sys
 import time
 
 import pytest
-from local_cluster import ROOT, LocalCluster, collections_path
-
-if importlib.util.find_spec("ansible_collections") is None:
-    sys.path.insert(0, str(collections_path()))
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive as packed
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

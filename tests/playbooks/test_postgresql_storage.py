@@ -10,8 +10,10 @@ import stat
 import typing as t
 
 import pytest
-from local_cluster import ROOT, LocalCluster, build_archive
-from local_database import PASSWORD, Postgres, keep_data_in, programs
+from framework import ROOT
+
+from tools.local_cluster import LocalCluster, build_archive
+from tools.local_database import PASSWORD, Postgres, keep_data_in, programs
 
 pytestmark = pytest.mark.gate
 

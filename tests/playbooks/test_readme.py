@@ -9,9 +9,13 @@ import re
 import tarfile
 
 import pytest
-from local_cluster import ROOT, LocalCluster
-from manual import LIVE_GATE, run_commands
-from single_server import HOLDFAST, SingleServer
+from framework import ROOT
+from framework.manual import run_commands
+from framework.processes import ServerProcess
+from framework.products import LIVE_GATE
+from framework.single_server import HOLDFAST
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
@@ -25,9 +29,8 @@ def test_the_play_builds_a_cluster_and_saves_a_snapshot(
     (play,) = re.findall(r"(?ms)^```yaml\n(- hosts:.*?)^```", (ROOT / "README.md").read_text())
     servers = []
     for node_id in ("n1", "n2"):
-        server = SingleServer(program, tmp_path / node_id)
-        server.start(node_id)
-        request.addfinalizer(server.__exit__)
+        server = ServerProcess(program, tmp_path / node_id, node_id).start()
+        request.addfinalizer(server.stop)
         servers.append(server)
         play, replacements = re.subn(rf"{node_id}: http://\S+", f"{node_id}: {server.url}", play)
         assert replacements == 1

@@ -8,8 +8,9 @@ import pathlib
 import shutil
 
 import pytest
-from manual import PRODUCTS, blocks, production, run_commands, set_variables
-from single_server import Api
+from framework.manual import blocks, production, run_commands, set_variables
+from framework.products import PRODUCTS
+from framework.single_server import Api
 
 pytestmark = pytest.mark.gate
 

@@ -9,10 +9,11 @@ import shutil
 import typing as t
 
 import pytest
-import quorum_loss
-from local_cluster import LocalCluster, free_base
-from quorum_loss import CONFIRMED, copies, destroy, write
-from test_interrupted import killed_at
+from framework import quorum_loss
+from framework.interruptions import killed_at
+from framework.quorum_loss import CONFIRMED, copies, destroy, write
+
+from tools.local_cluster import LocalCluster, free_base
 
 
 @pytest.fixture

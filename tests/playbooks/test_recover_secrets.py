@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The playbook recover_secrets with real servers and the real sandbox. The rules are tested in tests/unit/server/test_items_server.py."""
+"""The playbook recover_secrets with real servers and the real sandbox. The rules are tested in tests/servers/test_items_server.py."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ import pathlib
 import time
 
 import pytest
-from drills import VALUE, RecoverSecrets, fill, needs_bwrap, save
-from manual import LIVE_GATE
-from scheduled import ScheduledJob, needs_rclone
-from single_server import HOLDFAST, Api, SingleServer, kms_seal
+from framework.drills import VALUE, RecoverSecrets, fill, needs_bwrap, save
+from framework.products import LIVE_GATE
+from framework.scheduled import ScheduledJob, needs_rclone
+from framework.single_server import HOLDFAST, Api, SingleServer, kms_seal
 
 from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted

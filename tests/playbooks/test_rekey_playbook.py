@@ -7,10 +7,11 @@ import json
 import os
 import pathlib
 import signal
-import time
 
 import pytest
-from local_cluster import LocalCluster
+from framework.waiting import until
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("filled")]
 NAMES = ("n1", "n2", "n3")
@@ -66,13 +67,7 @@ def test_migration_to_a_static_seal(cluster: LocalCluster) -> None:
     assert cluster.play("build").changed == 0
     for name in NAMES:  # Simulate a power failure. The supervisors restart the servers.
         os.kill(cluster.pid(name), signal.SIGKILL)
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline:
-        try:
-            if kept(cluster) == '{"v": "kept"}':
-                break
-        except OSError:
-            time.sleep(0.2)
+    until(lambda: kept(cluster) == '{"v": "kept"}')
     assert seals(cluster) == {("static", False, False)}
 
 

@@ -12,12 +12,11 @@ import subprocess
 import time
 import typing as t
 
-import live_server
 import pytest
-import s3_server
-from local_cluster import free_base
-from scheduled import ScheduledJob, needs_rclone
-from single_server import HOLDFAST, Api, SingleServer
+from framework import s3_server
+from framework.products import PRODUCTS
+from framework.scheduled import ScheduledJob, needs_rclone
+from framework.single_server import HOLDFAST, Api, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import api
@@ -28,10 +27,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.target impor
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, ArchiveError
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_token
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+from tools import live_server
+from tools.local_cluster import free_base
 
 pytestmark = [pytest.mark.slow, needs_rclone]
-LIVE = os.environ.get("BAO_BIN", "")
-PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *([pytest.param(LIVE, marks=pytest.mark.live, id="live")] if LIVE else [])]
 any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])  # The product makes no difference.
 
 

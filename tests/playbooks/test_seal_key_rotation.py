@@ -8,7 +8,8 @@ import os
 import pathlib
 
 import pytest
-from local_cluster import LocalCluster
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 ROTATE = ("-e", "holdfast_rotate_seal_key=true")

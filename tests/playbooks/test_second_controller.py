@@ -12,7 +12,8 @@ import typing as t
 
 import pytest
 import requests
-from local_cluster import LocalCluster
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

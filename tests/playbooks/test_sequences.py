@@ -7,16 +7,16 @@ CI runs one seed for each product, and `make gates` all of them. A failure print
 from __future__ import annotations
 
 import contextlib
-import os
 import pathlib
 import typing as t
 
 import pytest
-from live_server import release
-from sequence_runner import Product, Sequence
-from single_server import HOLDFAST, transit_seal
+from framework.products import LIVE
+from framework.sequence_runner import Product, Sequence
+from framework.single_server import HOLDFAST, transit_seal
 
-LIVE = os.environ.get("BAO_BIN", "")
+from tools.live_server import release
+
 SEEDS, STEPS = 30, 4
 IN_CI = ("holdfast", 12)  # It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
 

@@ -13,7 +13,9 @@ import typing as t
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
-from local_cluster import ROOT, LocalCluster
+from framework import ROOT
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -12,20 +12,18 @@ import select
 import socket
 import socketserver
 import subprocess
-import sys
 import threading
 import typing as t
 
 import pytest
 import requests
 import yaml
-from live_server import release
-from local_cluster import ROOT, LocalCluster, collections_path
-
-sys.path.insert(0, str(collections_path()))
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 HOSTS = ("n1", "n2", "n3")

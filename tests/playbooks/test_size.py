@@ -5,8 +5,9 @@ from __future__ import annotations
 
 import pytest
 import requests
-from local_cluster import LocalCluster
-from test_interrupted import killed_at
+from framework.interruptions import killed_at
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,10 @@ import signal
 import subprocess
 
 import pytest
-from manual import LIVE, production
-from single_server import Api, SingleServer, until
+from framework.manual import production
+from framework.products import LIVE
+from framework.single_server import Api, SingleServer
+from framework.waiting import until
 
 pytestmark = [pytest.mark.live, pytest.mark.gate, pytest.mark.skipif(not LIVE, reason="BAO_BIN is not set")]
 

@@ -8,7 +8,8 @@ import shutil
 import stat
 
 import pytest
-from local_cluster import LocalCluster
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate  # CI has a static seal in test_rekey_playbook.py and test_seal_key_rotation.py.
 

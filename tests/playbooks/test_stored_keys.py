@@ -9,17 +9,15 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tarfile
 import time
 import typing as t
 
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
-from local_cluster import collections_path
-from single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal, until
-
-sys.path.insert(0, str(collections_path()))
+from framework.products import IS_VAULT, LIVE, PRODUCTS
+from framework.single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
@@ -36,15 +34,11 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_fil
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES
 
-LIVE = os.environ.get("BAO_BIN", "")
-IS_VAULT = "vault" in os.path.basename(LIVE)
-
 
 def live(*values: object) -> list[t.Any]:
     return [pytest.param(LIVE, *values, marks=pytest.mark.live, id="-".join(["live", *map(str, values)]))] if LIVE else []
 
 
-PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *live()]
 SEALS = [
     *(pytest.param(HOLDFAST, seal, id=f"holdfast-{seal}") for seal in ("shamir", "static")),
     *live("shamir"),

@@ -5,24 +5,22 @@ from __future__ import annotations
 
 import dataclasses
 import json
-import os
 import pathlib
 import shutil
 import sys
 import typing as t
 
-import live_server
 import pytest
-import s3_server
-from local_cluster import ROOT, LocalCluster, free_base
-from scheduled import ScheduledJob, needs_rclone
-from single_server import HOLDFAST, Api, SingleServer
+from framework import ROOT, s3_server
+from framework.products import LIVE, PRODUCTS
+from framework.scheduled import ScheduledJob, needs_rclone
+from framework.single_server import HOLDFAST, Api, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from tools import live_server
+from tools.local_cluster import LocalCluster, free_base
 
 pytestmark = [pytest.mark.slow, needs_rclone]
-LIVE = os.environ.get("BAO_BIN", "")
-PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *([pytest.param(LIVE, marks=pytest.mark.live, id="live")] if LIVE else [])]
 
 
 def play(stored: ScheduledJob, playbook: str, *arguments: str, fails: bool = False, **variables: t.Any) -> str:

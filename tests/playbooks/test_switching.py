@@ -7,11 +7,12 @@ import json
 import os
 import pathlib
 import signal
-import time
 
 import pytest
-from archives import faulty_archive
-from local_cluster import LocalCluster
+from framework.archives import faulty_archive
+from framework.waiting import until
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("filled")]
 
@@ -85,13 +86,8 @@ def test_a_version_that_fails_is_rolled_back(cluster: LocalCluster, tmp_path: pa
 def test_a_server_that_dies_during_the_run_keeps_its_old_files(cluster: LocalCluster) -> None:
     running = processes(cluster)
     os.kill(running["n3"], signal.SIGKILL)
-    deadline = time.monotonic() + 60
-    while (
-        processes(cluster)["n3"] == running["n3"]
-        or not json.loads((cluster.state / "cluster" / "run" / "n3" / "state.json").read_text())["ready"]
-    ):
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
+    until(lambda: processes(cluster)["n3"] != running["n3"])
+    until(lambda: json.loads((cluster.state / "cluster" / "run" / "n3" / "state.json").read_text())["ready"])
     cluster.play("unseal")
     assert cluster.get("kv/a", "n3")["data"] == {"v": "kept"}
 

@@ -8,13 +8,12 @@ import pathlib
 import re
 import typing as t
 
-import configurations
 import pytest
-import used_vault
 from ansible.parsing.dataloader import DataLoader
-from configurations import LIVE, PASSWORD, PRODUCTS, RULES, absent, apply, entry, login, settles
-from local_cluster import ROOT
-from single_server import HOLDFAST, SingleServer
+from framework import ROOT, configurations, used_vault
+from framework.configurations import PASSWORD, RULES, absent, apply, entry, login, settles
+from framework.products import LIVE, PRODUCTS
+from framework.single_server import HOLDFAST, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.modules import api_objects, config_export
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module

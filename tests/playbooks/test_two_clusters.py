@@ -9,7 +9,9 @@ import typing as t
 
 import pytest
 import yaml
-from local_cluster import ROOT, LocalCluster
+from framework import ROOT
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

@@ -13,7 +13,9 @@ import time
 
 import pytest
 import requests
-from local_cluster import ROOT, LocalCluster
+from framework import ROOT
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

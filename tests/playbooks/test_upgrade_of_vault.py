@@ -7,8 +7,9 @@ import pathlib
 import shutil
 
 import pytest
-from live_server import OLDER, VERSION, installed, release
-from local_cluster import LocalCluster
+
+from tools.live_server import OLDER, VERSION, installed, release
+from tools.local_cluster import LocalCluster
 
 # Invalid settings that keep n1, the original leader, from starting.
 BROKEN = "{{ {'default_lease_ttl': '24h', 'max_lease_ttl': '1h'} if inventory_hostname == 'n1' else {} }}"

@@ -6,10 +6,12 @@ from __future__ import annotations
 import subprocess
 
 import pytest
-from archives import RELEASE_0_2, release_0_2_archive
-from live_server import release
-from local_cluster import ROOT, LocalCluster
-from manual import LIVE
+from framework import ROOT
+from framework.archives import RELEASE_0_2, release_0_2_archive
+from framework.products import LIVE
+
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

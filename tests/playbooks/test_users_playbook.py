@@ -7,7 +7,8 @@ import json
 import pathlib
 
 import pytest
-from local_cluster import LocalCluster
+
+from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 

@@ -12,7 +12,8 @@ import subprocess
 import sys
 import tempfile
 
-from tools.local_cluster import ROOT, LocalCluster, build_archive, collections_path
+from tools.checkout import ROOT, collections_path
+from tools.local_cluster import LocalCluster, build_archive
 
 SCENARIOS = ROOT / "extensions" / "molecule"
 

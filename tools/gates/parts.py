@@ -19,7 +19,7 @@ from tools.release import checks
 
 ROOT = checks.ROOT
 PYTEST = (sys.executable, "-m", "pytest", "-q", "-rfEs", "--tb=short", "-p", "no:cacheprovider")
-TESTS = ("tests/live", "tests/playbooks", "tests/unit")
+TESTS = ("tests/live", "tests/playbooks", "tests/servers", "tests/unit")
 SEQUENCES = "tests/playbooks/test_sequences.py"
 # A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are independent.
 CASES_PER_PART = {"test_migrate": 3, "test_sequences": 6, "test_drill": 20}
@@ -180,7 +180,7 @@ GATES: dict[str, t.Callable[[], list[Part]]] = {
     "sanity": lambda: [check("sanity/artefact", "sanity-artefact"), check("sanity/checkout", "sanity-checkout")],
     "core": lambda: [check(f"core/{version}", "core", version) for version in checks.CORES],
     "awx": lambda: [check(name, "awx", *cases) for name, _file, cases in divide("awx/", collect("tests/awx"), size=1)],
-    "demo": lambda: [Part(f"demo/{mode}", (sys.executable, "tools/demo.py", mode), concurrent=True) for mode in ("raft", "ha_storage")],
+    "demo": lambda: [Part(f"demo/{mode}", (sys.executable, "-m", "tools.demo", mode), concurrent=True) for mode in ("raft", "ha_storage")],
     "clients": clients,
     "plays": plays,
     "live": live,

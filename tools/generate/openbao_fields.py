@@ -10,7 +10,7 @@ import os
 import sys
 import textwrap
 
-from tools.local_cluster import ROOT, collections_path
+from tools.checkout import ROOT, collections_path
 
 sys.path.insert(0, str(collections_path()))
 

@@ -20,7 +20,7 @@ import typing as t
 
 import yaml
 
-from tools.local_cluster import collections_path
+from tools.checkout import collections_path
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HEAD = """# SPDX-License-Identifier: GPL-3.0-or-later

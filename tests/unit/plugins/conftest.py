@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import json
 import pathlib
-import time
 import typing as t
 from contextlib import ExitStack
 from unittest import mock
@@ -54,14 +53,6 @@ def run_module(main: t.Callable[[], None], params: dict[str, t.Any], check: bool
         except ModuleEnded as ended:
             return ended.result
     raise AssertionError("the module neither ended nor failed")
-
-
-def in_time(holds: t.Callable[[], bool], seconds: float = 50.0) -> bool:
-    """Wait for a condition and return whether it became true. The timeout is generous, to allow for busy machines."""
-    deadline = time.monotonic() + seconds
-    while not holds() and time.monotonic() < deadline:
-        time.sleep(0.02)
-    return holds()
 
 
 @pytest.fixture(autouse=True)

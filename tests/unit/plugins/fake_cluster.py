@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """An in-memory cluster that responds like OpenBao 2.6 over real TLS.
 
-test_fake_cluster.py compares it with recordings, and tests/playbooks/test_fakes.py with running servers of each product.
+test_fake_cluster.py compares it with recordings, and tests/servers/test_fakes.py with running servers of each product.
 
 It implements only the endpoints that the modules use: init, seal, join, membership, autopilot, leadership and snapshots. Tests inject
 faults by setting attributes.

@@ -11,9 +11,9 @@ import typing as t
 
 import pytest
 import yaml
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import API_OPTIONS, with_api_defaults
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 API = {
     "url": ["https://a"],

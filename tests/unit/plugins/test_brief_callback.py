@@ -9,8 +9,7 @@ import subprocess
 import sys
 
 import pytest
-
-from ansible_collections.holdfast.raft.tests.unit.conftest import COLLECTIONS
+from framework import COLLECTIONS
 
 PLAYBOOK = """
 - name: One at a time

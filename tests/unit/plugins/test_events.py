@@ -11,8 +11,8 @@ import typing as t
 
 import ansible_runner
 import pytest
+from framework import COLLECTIONS
 
-from ansible_collections.holdfast.raft.tests.unit.conftest import COLLECTIONS
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
 pytestmark = pytest.mark.slow

@@ -11,6 +11,7 @@ import re
 import typing as t
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.modules import (
     raft_gate,
@@ -24,7 +25,6 @@ from ansible_collections.holdfast.raft.plugins.modules import (
     raft_tls,
     raft_upgrade,
 )
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal

@@ -9,7 +9,7 @@ import pathlib
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+from framework import ROOT
 
 
 def test_the_role_inspects_a_host_with_spaces_in_paths(tmp_path: pathlib.Path) -> None:

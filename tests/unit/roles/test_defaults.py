@@ -9,10 +9,10 @@ import typing as t
 import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 
 @pytest.mark.parametrize("role", sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir()))

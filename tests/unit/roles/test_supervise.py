@@ -12,10 +12,10 @@ import socket
 import stat
 import subprocess
 import sys
-import time
 import typing as t
 
 import pytest
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import environment_file
 
@@ -72,13 +72,6 @@ def supervised(tmp_path: pathlib.Path) -> t.Iterator[Supervised]:
     found = Supervised(tmp_path)
     yield found
     found.call("stop")
-
-
-def until(condition: t.Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 30
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
 
 
 def test_starts_once_and_stops(supervised: Supervised) -> None:

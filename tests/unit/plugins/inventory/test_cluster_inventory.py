@@ -12,8 +12,8 @@ import typing as t
 
 import pytest
 import yaml
+from framework import COLLECTIONS
 
-from ansible_collections.holdfast.raft.tests.unit.conftest import COLLECTIONS
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
 pytestmark = pytest.mark.slow

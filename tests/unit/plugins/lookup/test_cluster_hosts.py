@@ -11,10 +11,10 @@ import typing as t
 
 import pytest
 import yaml
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.lookup import cluster_hosts
 
-ROOT = pathlib.Path(__file__).resolve().parents[4]
 PLAYBOOKS = sorted(path.stem for path in (ROOT / "playbooks").glob("*.yml"))
 INVENTORY = "servers:\n  hosts:\n    n1: {ansible_connection: local}\nholdfast:\n  hosts:\n    %s\nother:\n  hosts:\n    m1:\n"
 

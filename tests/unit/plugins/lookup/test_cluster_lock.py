@@ -15,7 +15,8 @@ import pytest
 
 pytestmark = pytest.mark.slow
 
-ROOT = pathlib.Path(__file__).resolve().parents[4]
+from framework import ROOT
+
 SAYS = "Another playbook is changing the cluster"
 
 

@@ -7,11 +7,12 @@ import time
 import typing as t
 
 import pytest
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer, raft_seal, raft_step_down, raft_tls, raft_upgrade
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, in_time, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
 
@@ -119,7 +120,7 @@ def test_a_hung_server_keeps_no_other_from_being_sealed(lab: Lab, cluster: FakeC
 
     def answer(*request: t.Any, said: t.Any = hung.answer) -> t.Any:
         if not found:
-            found.append(in_time(lambda: lab.nodes["n1"].sealed and lab.nodes["n3"].sealed))
+            found.append(until(lambda: lab.nodes["n1"].sealed and lab.nodes["n3"].sealed))
         return said(*request)
 
     monkeypatch.setattr(hung, "answer", answer)

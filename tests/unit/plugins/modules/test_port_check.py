@@ -5,10 +5,11 @@ import socket
 import typing as t
 
 import pytest
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._network import ports
 from ansible_collections.holdfast.raft.plugins.modules import port_check
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import in_time, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")  # Unlike a module, pytest has threads.
 
@@ -38,4 +39,4 @@ def test_a_listener_stands_in_until_the_end(address: str) -> None:
 
 def test_a_forgotten_listener_ends(address: str) -> None:
     ports.start_listener([address], lifetime=0.05)
-    assert in_time(lambda: not ports.is_listening(address))
+    until(lambda: not ports.is_listening(address))

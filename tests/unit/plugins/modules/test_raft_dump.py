@@ -7,22 +7,17 @@ import os
 import pathlib
 import shutil
 import stat
-import sys
 import typing as t
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database
 from ansible_collections.holdfast.raft.plugins.modules import raft_dump
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, Member
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_shared import formed
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, Seal
-
-sys.path.append(str(ROOT / "tools"))
-
-from local_database import PASSWORD, Postgres, programs
+from tools.local_database import PASSWORD, Postgres, programs
 
 psycopg = pytest.importorskip("psycopg")
 

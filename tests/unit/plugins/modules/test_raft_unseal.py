@@ -6,13 +6,14 @@ import pathlib
 import typing as t
 
 import pytest
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import MIN_REQUEST_TIMEOUT_S
 from ansible_collections.holdfast.raft.plugins.modules import raft_unseal
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, in_time, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
 
@@ -194,7 +195,7 @@ def test_a_hung_server_does_not_block_the_others(lab: Lab, cluster: FakeCluster,
 
     def answer(*request: t.Any, said: t.Any = hung.answer) -> t.Any:
         if not found:
-            found.append(in_time(lambda: not lab.nodes["n3"].sealed))
+            found.append(until(lambda: not lab.nodes["n3"].sealed))
         return said(*request)
 
     monkeypatch.setattr(hung, "answer", answer)

@@ -9,12 +9,12 @@ import re
 import shlex
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, Validity
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell, playbook
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import RULES, diagnose, failure_tolerance
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     DAY,
     DEAD,

@@ -6,10 +6,10 @@ from __future__ import annotations
 import ast
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import is_secret, secrets_in, settings_of
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 
 @pytest.mark.parametrize(

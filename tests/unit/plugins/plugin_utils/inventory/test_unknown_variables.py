@@ -6,10 +6,10 @@ from __future__ import annotations
 import re
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import GUESSES, ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import known, variable_errors
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import re
 import typing as t
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import (
     ROLE_ONLY,
@@ -15,7 +16,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables
     role_only_errors,
     variable_errors,
 )
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 # Variables that plays export or set internally.
 HANDED_ON = {"holdfast_result_drill", "holdfast_result_leader", "holdfast_result_members", "holdfast_result_snapshot"}

@@ -8,10 +8,10 @@ import types
 import typing as t
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._module import token_source
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import NEEDED, with_needed_policies
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 
 @pytest.mark.parametrize(

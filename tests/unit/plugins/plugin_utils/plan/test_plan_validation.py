@@ -7,9 +7,9 @@ import pathlib
 import typing as t
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import RULES, first_error
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 SAME = {"a": {"holdfast_node_id": "x"}, "b": {"holdfast_node_id": "x"}}

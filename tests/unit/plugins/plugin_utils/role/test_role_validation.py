@@ -8,11 +8,11 @@ import typing as t
 
 import pytest
 import tomllib
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation as configuration
-from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 PEM = "-----BEGIN CERTIFICATE-----\nTUlJ\n-----END CERTIFICATE-----\n"
 ADDRESS = {"leader_api_addr": "https://10.0.0.1:8200"}

@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Parameters for tests that run on holdfast, and also on the OpenBao or Vault in BAO_BIN."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from framework.single_server import HOLDFAST
+
+LIVE = os.environ.get("BAO_BIN", "")
+IS_VAULT = "vault" in os.path.basename(LIVE)
+PRODUCTS = [pytest.param(HOLDFAST, id="holdfast")]
+LIVE_GATE = []
+if LIVE:
+    PRODUCTS.append(pytest.param(LIVE, marks=pytest.mark.live, id="live"))
+    LIVE_GATE.append(pytest.param(LIVE, marks=[pytest.mark.live, pytest.mark.gate], id="live"))

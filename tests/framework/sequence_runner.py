@@ -1,0 +1,308 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runs a random sequence of playbooks on a real cluster, and compares the cluster with a model after each of them.
+
+The checks do not use the collection. Keys are judged by the servers: a snapshot is opened in a separate server that has nothing but the
+files which the last summary said to back up.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import itertools
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import signal
+import threading
+import typing as t
+
+import requests
+
+from framework.processes import FAST
+from framework.single_server import Api, SingleServer, shares_in
+from framework.waiting import until
+from tools.local_cluster import LocalCluster, PlayFailed
+
+
+@dataclasses.dataclass(frozen=True)
+class Product:
+    """A server product. `seals` has the settings of each supported seal, and `archive` is the file that the playbooks install."""
+
+    program: str
+    archive: str
+    seals: dict[str, dict[str, str]]
+    is_holdfast: bool
+
+
+@dataclasses.dataclass(frozen=True)
+class State:
+    """The expected data of a cluster or a snapshot, and the keys that open it."""
+
+    written: frozenset[str]
+    seal: str
+    shares: frozenset[str]
+    seal_key: str
+
+
+class Sequence:
+    """One cluster of one or three servers, its model, and an operator who knows only what the playbooks say."""
+
+    def __init__(self, product: Product, seed: int, home: pathlib.Path) -> None:
+        self.product, self.home, self.random = product, home, random.Random(seed)
+        self.cluster = LocalCluster(home, product.archive)
+        self.cluster.variables = {"holdfast_secret_shares": 3, "holdfast_secret_threshold": 2}
+        if not product.is_holdfast:
+            self.cluster.variables["holdfast_node_storage_settings"] = FAST
+        self.seal_key = self.cluster.shares_file.with_name("seal.key")
+        self.seal, self.hosts = "shamir", ["n1"]
+        self.written: set[str] = set()
+        self.snapshots: dict[pathlib.Path, State] = {}
+        self.opened: dict[pathlib.Path, bytes] = {}
+        self.named: list[pathlib.Path] = []
+        self.history: list[str] = []
+        self.numbers = itertools.count()
+
+    def run(self, length: int) -> None:
+        """Build the cluster, take `length` random steps, and kill every server at the end."""
+        try:
+            self.build()
+            self.check()
+            for _number in range(length):
+                weights = self.weights()
+                (step,) = self.random.choices(list(weights), list(weights.values()))
+                self.history.append(step)
+                getattr(self, step)()
+                self.check()
+            self.power_failure()
+        finally:
+            print(", ".join(self.history))
+            for running in self.home.glob("cluster/run/*/state.json"):
+                self.cluster.stop(running.parent.name)
+            shutil.rmtree(self.home / "cluster" / "opt", ignore_errors=True)
+
+    def weights(self) -> dict[str, int]:
+        """Return how likely each step is. A restore is most interesting when the keys have changed since a snapshot."""
+        now = self.state()
+        other_keys = any(saved.seal == now.seal and saved.shares != now.shares for saved in self.snapshots.values())
+        return {
+            "snapshot": 2,
+            "restore": 10 if other_keys else 2,
+            "rekey": 4,
+            "rotate_seal_key": 4 if self.seal == "static" else 0,
+            "migrate": 3,
+            "restart": 1,
+            "grow": 1 if len(self.hosts) == 1 else 0,
+            "shrink": 3 if len(self.hosts) == 3 else 0,
+        }
+
+    # The steps
+
+    def build(self) -> None:
+        self.hosts = self.random.choice([["n1"], ["n1"], ["n1", "n2", "n3"]])
+        self.set_seal(self.random.choice(["shamir", *self.product.seals]))
+        self.history.append(f"build {len(self.hosts)} {self.seal}")
+        self.play("build")
+        self.leader().request("POST", "sys/mounts/kv", {"type": "kv"}).raise_for_status()
+        until(self.write)
+        (self.home / "first.snap").write_bytes(self.leader().request("GET", "sys/storage/raft/snapshot").content)
+        self.snapshots[self.home / "first.snap"] = self.state()
+
+    def snapshot(self) -> None:
+        path = self.home / "cluster-snapshots" / f"{next(self.numbers)}.snap"
+        self.play("snapshot", holdfast_snapshot_file=path)
+        self.snapshots[path] = self.state()
+
+    def restore(self) -> None:
+        """Restore without keys first. If that is refused, pass the keys that the summary named."""
+        path, saved = self.random.choice(list(self.snapshots.items()))
+        before = self.state()
+        self.history[-1] += f" {list(self.snapshots).index(path)}"
+        try:
+            output = self.play("restore", holdfast_snapshot_file=path)
+        except PlayFailed as refusal:
+            said = " ".join(str(refusal).split())
+            assert re.search("(?i)nothing was (sent|changed)", said), said
+            assert (self.state(), before.written - self.stored()) == (before, set()), "a refusal changes nothing"
+            if saved.seal != self.seal:
+                assert "is from a cluster with" in said, said
+                self.history[-1] += " (other seal)"
+                return
+            self.history[-1] += " (with keys)"
+            if copy := re.search(r"Copy (\S+) to (\S+), run the playbook build", said):
+                self.history[-1] += " (with seal key)"
+                shutil.copy(*copy.groups())
+                self.play("build")
+            output = self.play("restore", holdfast_snapshot_file=path, holdfast_restore_shares_file=self.keys_of(saved)[0])
+        assert "retired then are valid again" in output or saved.shares == before.shares
+        self.snapshots[pathlib.Path(re.findall(r"the state before the restore is in (\S+)", output)[0])] = before
+        self.written = set(saved.written)
+        assert not self.stored() & (before.written - saved.written), "what was written since is gone"
+
+    def rekey(self, **variables: object) -> None:
+        before = self.state()
+        if self.product.is_holdfast:  # The others need a restart after a restore that changes the numbers.
+            variables["holdfast_secret_shares"], variables["holdfast_secret_threshold"] = self.random.choice([(1, 1), (3, 2), (5, 3)])
+        with self.writing():
+            self.play("rekey", **variables)
+        assert not self.leader().makes_a_root_token(sorted(before.shares)), "the old keys are retired"
+
+    def rotate_seal_key(self) -> None:
+        old = self.seal_key.read_text()
+        self.rekey(holdfast_rotate_seal_key=True)
+        assert not [path for path in (self.seal_key, *self.home.glob("cluster/etc/*/*.hcl")) if old in path.read_text()]
+
+    def migrate(self) -> None:
+        """Change the seal. The next build or restart removes the disabled block."""
+        old, new = self.seal, self.random.choice([seal for seal in ("shamir", *self.product.seals) if seal != self.seal])
+        self.history[-1] += f" to {new}"
+        self.set_seal(new)
+        if old != "shamir":
+            self.cluster.variables["holdfast_seal"][old] = {**self.product.seals[old], "disabled": True}
+        with self.writing():
+            output = self.play("build")
+        assert (f"has left the seal {old}" in output) == (old != "shamir")
+        self.set_seal(new)
+
+    def restart(self) -> None:
+        with self.writing():
+            self.play("rolling_restart")
+
+    def grow(self) -> None:
+        self.hosts = ["n1", "n2", "n3"]
+        with self.writing():
+            self.play("grow")
+
+    def shrink(self) -> None:
+        stays = self.random.choice(self.hosts)
+        with self.writing():
+            self.play("shrink", holdfast_remove=[host for host in self.hosts if host != stays], holdfast_confirm="local")
+        self.hosts = [stays]
+
+    def power_failure(self) -> None:
+        """Kill all servers. Their supervisors start them again, and the stored keys have to be enough."""
+        self.history.append("power failure")
+        for host in self.hosts:
+            os.kill(self.cluster.pid(host), signal.SIGKILL)
+        if self.seal != "shamir" and any("disabled = true" in path.read_text() for path in self.home.glob("cluster/etc/*/*.hcl")):
+            self.history.append("build, as the migration has asked")
+            self.play("build")
+        for server in map(self.server, self.hosts):
+            until(lambda server=server: self.unseals(server, shares_in(self.cluster.shares_file)))
+        assert self.stored() >= self.written
+
+    # The checks
+
+    def check(self) -> None:
+        state, leader = self.state(), self.leader()
+        for status in (self.server(host).request("GET", "sys/seal-status").json() for host in self.hosts):
+            assert (status["sealed"], status["type"], status["migration"]) == (False, self.seal, False), status
+        members = leader.request("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]
+        assert {member["node_id"]: member["voter"] for member in members} == dict.fromkeys(self.hosts, True)
+        assert not self.written - self.stored(), "acknowledged writes are gone"
+        assert leader.makes_a_root_token(shares_in(self.cluster.shares_file))
+        assert self.cluster.shares_file in self.named
+        assert self.seal != "static" or self.seal_key in self.named
+        if self.history[-1].split()[0] not in ("build", "snapshot"):  # These have just saved the present state.
+            self.open(leader.request("GET", "sys/storage/raft/snapshot").content, state)
+        for path, saved in self.snapshots.items():
+            self.keys_of(saved)
+            if self.opened.get(path) != path.read_bytes():
+                self.open(path.read_bytes(), saved)
+                self.opened[path] = path.read_bytes()
+        until(self.write)
+
+    def keys_of(self, state: State) -> tuple[pathlib.Path, str]:
+        """Return the file of shares and the seal key for a state, from the files that the last summary has named."""
+        files = [file for path in self.named for file in (sorted(path.iterdir()) if path.is_dir() else [path])]
+        shares = [file for file in files if file.suffix == ".json" and set(shares_in(file)) == state.shares]
+        keys = [file.read_text() for file in files if file.read_text() == state.seal_key]
+        assert shares, f"the shares of a snapshot are in none of {files}"
+        assert keys or not state.seal_key, f"the seal key of a snapshot is in none of {files}"
+        return shares[0], keys[0] if keys else ""
+
+    def open(self, snapshot: bytes, state: State) -> None:
+        """Restore a snapshot into a new server, read its data, and make a root token."""
+        keys, seal_key = self.keys_of(state)
+        block = {"current_key": seal_key, "current_key_id": hashlib.sha256(seal_key.encode()).hexdigest()[:8]} if seal_key else {}
+        seal = {state.seal: {**self.product.seals[state.seal], **block}} if state.seal != "shamir" else None
+        with SingleServer(self.product.program, self.home / f"opened-{next(self.numbers)}", seal) as server:
+            server.request("POST", "sys/storage/raft/snapshot-force", snapshot).raise_for_status()
+            server.token = json.loads(keys.read_text())["root_token"]
+            until(lambda: self.unseals(server, shares_in(keys)) and server.request("LIST", "kv").ok)
+            assert set(server.request("LIST", "kv").json()["data"]["keys"]) >= state.written
+            assert server.makes_a_root_token(shares_in(keys))
+        shutil.rmtree(server.home)
+
+    @staticmethod
+    def unseals(server: Api, shares: t.Sequence[str]) -> bool:
+        status = server.request("GET", "sys/seal-status").json()
+        if status.get("sealed") and status["type"] == "shamir":
+            server.request("PUT", "sys/unseal", {"reset": True})
+            for share in shares[: status["t"]]:
+                server.request("PUT", "sys/unseal", {"key": share})
+        return status.get("sealed") is False
+
+    # The operator and the clients
+
+    def set_seal(self, seal: str) -> None:
+        self.seal = seal
+        self.cluster.variables["holdfast_seal"] = {} if seal == "shamir" else {seal: self.product.seals[seal]}
+
+    def play(self, playbook: str, **variables: object) -> str:
+        """Run a playbook, note the files that it says to back up, and return its output on one line."""
+        self.cluster.use_hosts(*self.hosts)
+        output = " ".join(self.cluster.play(playbook, "-e", json.dumps(variables, default=str)).output.split())
+        self.named = [pathlib.Path(path) for path in re.findall(r"back up (/[^\s:]+)", output)] or self.named
+        assert "not proven" not in output, output
+        return output
+
+    def state(self) -> State:
+        seal_key = self.seal_key.read_text() if self.seal == "static" else ""
+        return State(frozenset(self.written), self.seal, frozenset(shares_in(self.cluster.shares_file)), seal_key)
+
+    def server(self, host: str) -> Api:
+        return Api(self.cluster.url(host), json.loads(self.cluster.shares_file.read_text())["root_token"], self.cluster.ca_cert)
+
+    def leader(self) -> Api:
+        leaders: list[Api] = []
+
+        def look() -> bool:
+            leaders.extend(server for server in map(self.server, self.hosts) if server.request("GET", "sys/health").status_code == 200)
+            return bool(leaders)
+
+        until(look)
+        return leaders[0]
+
+    def stored(self) -> set[str]:
+        until(lambda: self.leader().request("LIST", "kv").ok)
+        return set(self.leader().request("LIST", "kv").json()["data"]["keys"])
+
+    def write(self) -> bool:
+        """Write a new secret at one of the servers. Return True if that was acknowledged."""
+        number = next(self.numbers)
+        with contextlib.suppress(requests.RequestException):
+            if self.server(self.hosts[number % len(self.hosts)]).request("PUT", f"kv/{number}", {"v": number}).ok:
+                self.written.add(str(number))
+        return str(number) in self.written
+
+    @contextlib.contextmanager
+    def writing(self) -> t.Iterator[None]:
+        """Write from a background client while the block runs."""
+        done = threading.Event()
+
+        def write() -> None:
+            while not done.wait(0.5):
+                self.write()
+
+        client = threading.Thread(target=write)
+        client.start()
+        try:
+            yield
+        finally:
+            done.set()
+            client.join()

@@ -1,0 +1,261 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reading, comparing and writing the items of recover_secrets. One real server stands for both the snapshot and the cluster."""
+
+from __future__ import annotations
+
+import json
+import time
+
+import pytest
+from framework.manual import blocks
+from framework.products import PRODUCTS
+from framework.single_server import SingleServer
+from framework.waiting import until
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._items import report, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import Extractor
+from ansible_collections.holdfast.raft.plugins.module_utils._items.live import Live
+from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
+from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
+
+AWKWARD = b'{"big":123456789012345678901234567890,"exact":0.10000000000000000001,"list":[1,"1",true,null,{}],"text":"\\u00e4{{ x }}"}'
+TUNING = {"max_lease_ttl": "2h", "audit_non_hmac_request_keys": ["a"], "listing_visibility": "unauth"}
+POLICY = "sys/policies/acl/deploy"
+
+
+@pytest.fixture(scope="module", params=PRODUCTS)
+def product(request, tmp_path_factory):
+    with SingleServer(request.param, tmp_path_factory.mktemp("server")) as found:
+        yield found
+
+
+@pytest.fixture
+def server(product):
+    for path in ("sys/mounts/secret", "sys/mounts/plain", "sys/mounts/copy", POLICY):
+        product.call(path, "DELETE")
+    product.call("sys/mounts/plain", type="kv")
+    product.call("sys/mounts/secret", type="kv", options={"version": "2"}, description="Teams", config=TUNING)
+    until(lambda: product.request("PUT", "secret/config", {"max_versions": 15}).ok)
+    product.call("secret/metadata/team/db", max_versions=20, custom_metadata={"owner": "ada"})
+    for number in (1, 2, 3):
+        product.call("secret/data/team/db", data={"user": "app", "password": f"value-{number}"})
+    product.call("plain/a", password="value-1")
+    product.call(POLICY, policy="# first")
+    return product
+
+
+class Run:
+    """The items as they are now, which can be recovered later."""
+
+    def __init__(self, server, items, to=""):
+        self.server, self.wanted, key = server, Wanted.parse(items, to), transfer.new_key()
+        extractor = Extractor(Api(server.url, server.token))
+        self.found = transfer.decrypt(key, transfer.encrypt(key, {item: extractor.find(item) for item in self.wanted.targets}))
+
+    def __call__(self, overwrite=False, token="", meanwhile=lambda: None, unfinished=(), live=Live):
+        settings = Settings(token or self.server.token, given=(self.server.url,))
+        recovery = Recovery(live(Cluster([self.server.url], settings)), self.wanted, overwrite, lambda _activity: None)
+        recovery.compare(self.found, unfinished)
+        recovery.check_permissions()
+        meanwhile()
+        recovery.write()
+        lines = [line.strip() for objects in recovery.objects.values() for line in report.item_lines(objects, (), overwrite)]
+        assert "value-" not in str(lines)
+        return lines
+
+
+def history(server, mount="secret", path="team/db"):
+    found = [server.read(f"{mount}/data/{path}?version={number}") for number in server.read(f"{mount}/metadata/{path}")["versions"]]
+    return [version and version["data"]["password"] for version in found]
+
+
+def test_deleted_mounts_come_back_exactly(server):
+    def state():
+        paths = ["plain/b%20%3F%25", "secret/config", "sys/mounts/secret/tune", "secret/data/b"]
+        found = [json.loads(server.request("GET", path).text, parse_float=lambda text: [text])["data"] for path in paths]
+        fields = ("custom_metadata", "max_versions", "cas_required", "delete_version_after", "current_version")
+        metadata = [server.read(f"secret/metadata/{path}")[name] for path in ("team/db", "b", "bare") for name in fields]
+        return found[:3], found[3]["data"], metadata, history(server)
+
+    server.request("PUT", "plain/b%20%3F%25", AWKWARD).raise_for_status()
+    server.request("PUT", "secret/data/b", b'{"data":%s}' % AWKWARD).raise_for_status()
+    server.call("secret/metadata/b", cas_required=True, delete_version_after="100h")
+    server.call("secret/metadata/bare", max_versions=0)
+    server.call("secret/config", cas_required=True, metadata_cas_required=True)
+    before, run = state(), Run(server, "secret/, plain/, secret/team/db")
+    server.call("sys/mounts/secret", "DELETE")
+    server.call("sys/mounts/plain", "DELETE")
+    assert [line.split(":")[0] for line in run()] == ["missing"] * 7
+    assert state() == before
+    assert {line.split(":")[0] for line in run(overwrite=True)} == {"equal"}
+
+
+def test_readable_versions_get_new_numbers(server):
+    server.call("secret/destroy/team/db", versions=[2])
+    run = Run(server, "secret/team/db")
+    server.call("secret/metadata/team/db", "DELETE")
+    assert run() == ["missing: secret/team/db (recovered; version 3 is now 2)"]
+    assert history(server) == ["value-1", "value-3"]
+
+
+@pytest.mark.parametrize("way", ["delete", "destroy"])
+def test_a_deleted_secret_gets_a_new_version(server, way):
+    run = Run(server, "secret/team/")
+    server.call(f"secret/{way}/team/db", versions=[3])
+    assert Run(server, "secret/team/db").found["secret/team/db"] == {"absent": "it was already deleted"}
+    assert run() == ["deleted: secret/team/db (recovered; version 3 is now 4)"]
+    assert history(server) == ["value-1", "value-2", None, "value-3"]
+
+
+def test_different_items_are_replaced_only_on_request(server):
+    run = Run(server, ["secret/", "plain/a", POLICY])
+    server.call("secret/data/team/db", data={"user": "app", "password": "value-4", "port": 1})
+    server.call("secret/metadata/team/db", custom_metadata={"other": "x"}, cas_required=True, delete_version_after="9h")
+    server.call("sys/mounts/secret/tune", default_lease_ttl="1h", description="Other", audit_non_hmac_response_keys=["b"])
+    server.call("plain/a", password="value-2")
+    server.call(POLICY, policy="# second")
+    for _attempt in range(2):
+        assert run() == [
+            "different: secret/ (left alone; settings that differ: audit_non_hmac_response_keys, default_lease_ttl, description)",
+            "different: secret/team/db (left alone; keys that differ: password, port; "
+            "settings that differ: cas_required, custom_metadata, delete_version_after)",
+            "different: plain/a (left alone; keys that differ: password)",
+            f"different: {POLICY} (left alone; fields that differ: policy)",
+        ]
+    run(overwrite=True)
+    assert [line for line in run() if not line.startswith("equal")] == []
+    assert history(server)[-2:] == ["value-4", "value-3"]
+
+
+@pytest.mark.parametrize("deleted", ["data", "metadata"])
+def test_a_concurrent_change_wins(server, deleted):
+    def write():
+        server.call("secret/data/team/db", data={"password": "theirs"})
+        server.call("plain/a", password="theirs")
+        server.call(POLICY, policy="# theirs")
+
+    run = Run(server, ["secret/team/db", "plain/a", POLICY])
+    for path in (f"secret/{deleted}/team/db", "plain/a", POLICY):
+        server.call(path, "DELETE")
+    assert ["changed during this run" in line for line in run(overwrite=True, meanwhile=write)] == [True] * 3
+    assert (history(server)[-1], server.read("plain/a")["password"], server.read(POLICY)["policy"]) == ("theirs", "theirs", "# theirs")
+
+
+@pytest.mark.parametrize("writes", range(1, 6))
+def test_a_run_that_ends_after_any_write_is_completed(server, writes):
+    class Interrupted(Live):
+        left = writes
+
+        def write(self, path, body):
+            super().write(path, body)
+            self.left -= 1
+            if not self.left:
+                raise RaftError("interrupted")
+
+    run = Run(server, "secret/team/db")
+    server.call("sys/mounts/secret", "DELETE")
+    with pytest.raises(RaftError, match="interrupted"):
+        run(live=Interrupted)
+    run(unfinished=["secret/", "secret/team/db"])
+    assert (history(server), server.read("secret/config")["max_versions"]) == (["value-1", "value-2", "value-3"], 15)
+    assert run() == ["equal: secret/team/db"]
+
+
+def test_a_secret_that_was_written_again_with_its_first_value_is_not_completed(server):
+    run = Run(server, "secret/team/db")
+    server.call("secret/metadata/team/db", "DELETE")
+    server.call("secret/data/team/db", data={"user": "app", "password": "value-1"})
+    assert run()[0].startswith("different")
+    assert history(server) == ["value-1"]
+
+
+class Repeating(Live):
+    """A cluster that loses the first response to each write."""
+
+    def write(self, path, body):
+        super().write(path, body)
+        super().write(path, body)
+
+
+def test_a_repeated_request_for_a_mount_is_no_error(server):
+    run = Run(server, "secret/")
+    server.call("sys/mounts/secret", "DELETE")
+    assert run(live=Repeating) == ["missing: secret/ (recovered)", "missing: secret/team/db (recovered)"]
+
+
+def test_nothing_is_written_to_another_mount_that_appears_during_the_run(server):
+    run = Run(server, "secret/")
+    server.call("sys/mounts/secret", "DELETE")
+    with pytest.raises(RaftError, match="already in use"):
+        run(meanwhile=lambda: server.call("sys/mounts/secret", type="kv"))
+    assert not server.read("secret/config")
+
+
+def test_a_repeated_request_is_no_conflict(server):
+    run = Run(server, ["secret/team/db", POLICY])
+    server.call("secret/metadata/team/db", "DELETE")
+    server.call(POLICY, "DELETE")
+    assert run(live=Repeating) == ["missing: secret/team/db (recovered)", f"missing: {POLICY} (recovered)"]
+    assert len(history(server)) == 3
+
+
+def test_items_are_copied_to_other_paths(server):
+    for item, to in [("secret/", "copy/"), ("secret/team/", "plain/old/"), ("plain/a", "secret/old/")]:
+        Run(server, item, to)()
+    assert history(server, "copy") == history(server)
+    assert (server.read("plain/old/db")["password"], history(server, path="old/a")) == ("value-3", ["value-1"])
+    with pytest.raises(RaftError, match="is in no mount"):
+        Run(server, "plain/a", "nowhere/a")()
+
+
+def test_the_manuals_policy_is_enough_and_a_missing_permission_stops_all_writes(server):
+    server.call(POLICY, policy=blocks("recover-secrets", "hcl")[0] + 'path "plain/*" { capabilities = ["read"] }')
+    token = server.call("auth/token/create", policies=["deploy"])["auth"]["client_token"]
+    both, folder = Run(server, "secret/team/, plain/a"), Run(server, "secret/team/")
+    server.call("secret/metadata/team/db", "DELETE")
+    server.call("plain/a", "DELETE")
+    with pytest.raises(Forbidden, match="create plain/a"):
+        both(token=token)
+    assert folder(token=token) == ["missing: secret/team/db (recovered)"]
+
+
+def test_a_mount_that_is_hidden_from_the_token_is_not_reported_as_missing(server, monkeypatch):
+    monkeypatch.setattr(Recovery, "check_permissions", lambda _self: None)  # With --check, it only warns.
+    token = server.call("auth/token/create", policies=["default"])["auth"]["client_token"]
+    with pytest.raises(Forbidden, match="plain/a"):
+        Run(server, "plain/a")(token=token)
+
+
+def test_a_limited_token_recovers_a_mount(server):
+    paths = ("sys/mounts/secret", "sys/mounts/secret/tune", "secret/*")
+    server.call(POLICY, policy="\n".join(f'path "{path}" {{ capabilities = ["read", "create", "update"] }}' for path in paths))
+    token, run = server.call("auth/token/create", policies=["deploy"])["auth"]["client_token"], Run(server, "secret/")
+    server.call("sys/mounts/secret", "DELETE")
+    assert run(token=token) == ["missing: secret/ (recovered)", "missing: secret/team/db (recovered)"]
+    assert run(token=token) == ["equal: secret/", "equal: secret/team/db"]
+
+
+def test_similar_names_are_suggested(server):
+    meant = {
+        **dict.fromkeys(
+            ["secret/team/dbb", "secret/taem/db", "secrets/team/db", "secret/data/team/db", "secret/team/db/"], "secret/team/db"
+        ),
+        "secret/team": "secret/team/",
+        "secret/team/*": "secret/team/",
+        "secret": "secret/",
+        "sys/policies/acl/deplyo": POLICY,
+    }
+    assert Run(server, list(meant)).found == {name: {"absent": f"did you mean {right}?"} for name, right in meant.items()}
+
+
+def test_a_policy_that_has_expired_does_not_stop_the_others(server):
+    server.request("PUT", "sys/policies/acl/brief", {"policy": "# brief", "ttl": "1s"})
+    stored = server.read("sys/policies/acl/brief")  # Only OpenBao's policies expire.
+    lasts = bool(stored) and not stored.get("expiration")
+    time.sleep(1.1 if stored and not lasts else 0)
+    found = Run(server, "sys/policies/acl/").found["sys/policies/acl/"]["policies"]
+    assert (POLICY in found, "sys/policies/acl/brief" in found) == (True, lasts)

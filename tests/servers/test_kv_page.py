@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the commands in docs/kv.md against one server. A comment after a command gives its expected result."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+import shlex
+import subprocess
+
+import pytest
+from framework.manual import blocks
+from framework.products import PRODUCTS
+from framework.single_server import SingleServer
+from framework.waiting import until
+
+
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_each_command_has_the_result_in_its_comment(program: str, tmp_path: pathlib.Path) -> None:
+    enable, *lines = "".join(blocks("kv", "console")).splitlines()
+    assert lines
+    with SingleServer(program, tmp_path) as server:
+        environment = {"HOME": str(tmp_path), "VAULT_ADDR": server.url, "VAULT_TOKEN": server.token}
+
+        def run(line: str) -> subprocess.CompletedProcess[str]:
+            arguments = shlex.split(line, comments=True)[1:]
+            return subprocess.run([program, *arguments], env=environment, capture_output=True, text=True, check=False)
+
+        assert run(enable).returncode == 0
+        until(lambda: server.request("GET", "secret/config").ok)  # OpenBao and Vault prepare a new mount in the background.
+        for line in lines:
+            done, (word, _space, value) = run(line), line.partition("# ")[2].partition(" ")
+            assert (done.returncode != 0) == (word == "fails"), f"{line}\n{done.stdout}{done.stderr}"
+            if word == "prints":
+                assert done.stdout == value, line
+            if word == "version":
+                assert re.search(rf"(?m)^version +{value}$", done.stdout), f"{line}\n{done.stdout}"

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A check that pages and sections cited in comments and docstrings exist. Page names are relative to docs/."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+import subprocess
+
+import pytest
+from framework import ROOT
+
+CITED = re.compile(r"(?<![\w./-])((?:[\w-]+/)*[\w.-]+\.md)\b(?:: ([^;()\n]+?)(?=[;)\n]))?")
+
+
+def sources() -> list[pathlib.Path]:
+    listed = subprocess.run(["git", "ls-files", "*.py", "node/.importlinter"], cwd=ROOT, capture_output=True, text=True, check=False)
+    if listed.returncode or not listed.stdout:
+        pytest.skip("this is no checkout, so there is no list of its files")
+    return [ROOT / name for name in listed.stdout.split("\n") if name]
+
+
+def test_every_cited_page_and_part_exists() -> None:
+    missing = []
+    for path in sources():
+        for page, parts in CITED.findall(path.read_text(encoding="utf-8")):
+            places = [place / page for place in (ROOT / "docs", ROOT / "docs" / "decisions", ROOT, path.parent) if (place / page).is_file()]
+            if not places:
+                missing.append(f"{path.relative_to(ROOT)}: {page}")
+                continue
+            text = " ".join(places[0].read_text(encoding="utf-8").lower().split())
+            missing += [f"{path.relative_to(ROOT)}: {page}: {part}" for part in parts.split(", ") if part.lower() not in text]
+    assert not missing

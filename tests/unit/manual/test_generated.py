@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A check that generated files are up to date with their sources."""
+
+from __future__ import annotations
+
+import runpy
+import subprocess
+import sys
+
+import pytest
+from framework import ROOT
+
+
+@pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs"])
+def test_generated_files_are_up_to_date(tool: str) -> None:
+    done = subprocess.run(
+        [sys.executable, "-m", f"tools.generate.{tool}", "--check"], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_site_lists_every_page_of_the_manual() -> None:
+    sections = runpy.run_path(str(ROOT / "tools" / "generate" / "site_pages.py"))["NAVIGATION"]
+    listed = {entry.rpartition("<")[2].rstrip(">") for entries in sections.values() for entry in entries}
+    assert {f"docs/{page.stem}" for page in ROOT.glob("docs/*.md")} - listed == set()

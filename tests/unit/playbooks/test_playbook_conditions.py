@@ -1,0 +1,243 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the conditions and the order of the tasks that delete data, save keys or fail a run. No playbook is run."""
+
+from __future__ import annotations
+
+import functools
+
+import jinja2
+import pytest
+import yaml
+from ansible.plugins.test.core import TestModule as AnsibleTests
+from framework import ROOT
+from jinja2.nativetypes import NativeEnvironment
+
+from ansible_collections.holdfast.raft.plugins.filter.cluster import FilterModule
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import VERDICTS, Report
+
+
+class Undefined(jinja2.ChainableUndefined, jinja2.StrictUndefined):
+    """An undefined value as in Ansible: its attributes are undefined too, and any other use is an error."""
+
+
+JINJA = NativeEnvironment(undefined=Undefined)
+JINJA.tests.update(AnsibleTests().tests())
+JINJA.filters.update({f"holdfast.raft.{name}": function for name, function in FilterModule().filters().items()})
+
+
+def listed(conditions):
+    return conditions if isinstance(conditions, list) else [conditions]
+
+
+def flattened(items, conditions):
+    for item in items:
+        own = [*conditions, *listed(item.get("when", []))]
+        inner = item.get("tasks") or item.get("block")
+        yield from flattened(inner, own) if inner else [{**item, "when": own}]
+
+
+@functools.cache
+def tasks(playbook):
+    """Return the tasks of a file in their order, each with the conditions of its blocks."""
+    return list(flattened(yaml.safe_load((ROOT / "playbooks" / f"{playbook}.yml").read_text()), []))
+
+
+def task(playbook, name):
+    (found,) = [one for one in tasks(playbook) if one["name"].startswith(name)]
+    return found
+
+
+def holds(conditions, variables):
+    given = {"inventory_hostname": "n1", "ansible_check_mode": False, **variables}
+    return all(JINJA.compile_expression(str(condition), undefined_to_none=False)(given) for condition in listed(conditions))
+
+
+def fails(found, variables):
+    """Return whether a task of the module fail or assert ends the run."""
+    assert not {"ignore_errors", "failed_when"} & set(found)
+    if "ansible.builtin.fail" in found or found.get("ansible.builtin.include_tasks") == "tasks/fail.yml":
+        return holds(found["when"], variables)
+    return holds(found["when"], variables) and not holds(found["ansible.builtin.assert"]["that"], variables)
+
+
+def planned(**plan):
+    return {"holdfast_plan": plan}
+
+
+def test_no_task_that_can_be_skipped_replaces_the_plan():
+    """Ansible registers a skipped result too. Later plays would then find no hosts in the plan, and the run would succeed without them."""
+    files = [path.relative_to(ROOT / "playbooks").with_suffix("") for path in (ROOT / "playbooks").rglob("*.yml")]
+    every = [one for file in files if "vars" not in file.parts for one in tasks(str(file))]
+    assert [one["name"] for one in every if one.get("register") == "holdfast_plan" and one["when"]] == []
+
+
+@pytest.mark.parametrize("verdict", VERDICTS)
+def test_a_drill_succeeds_only_with_a_good_verdict(verdict):
+    result = {"failed": not Report(verdict).is_good, "report": {"verdict": verdict}}
+    variables = {**planned(drilling="n1"), "_hf_drill": result}
+    assert not holds(task("drill", "Restore the snapshot")["failed_when"], variables), "the report is shown first"
+    assert fails(task("drill", "Fail unless"), variables) is (verdict not in ("passed", "archive_only"))
+
+
+def test_a_drill_without_a_report_fails_unless_it_was_skipped():
+    assert holds(task("drill", "Restore the snapshot")["failed_when"], {"_hf_drill": {"failed": True}})
+    assert not fails(task("drill", "Fail unless"), {**planned(drilling="n1"), "_hf_drill": {"skipped": True}})
+
+
+@pytest.mark.parametrize("status", ["proven", "unproven", "wrong"])
+def test_the_old_seal_key_is_kept_until_the_new_one_is_proven(status):
+    until = task("steps/rotate_seal_key", "Wait until")["until"]
+    assert holds(until, {"_hf_new_key": {"seal_key": {"status": status}}}) is (status == "proven")
+
+
+KEPT, REMOVED = {"_holdfast_node_seen": {"kept": "it belongs to another cluster"}}, {"_holdfast_node_seen": {"kept": ""}}
+ROTATION = "steps/rotate_seal_key"
+GROUP = {**planned(group="holdfast"), "groups": {"holdfast": ["n1"]}}
+LEAVING = {**planned(service="", removed=["n1"]), "_hf_reached": {}}
+
+
+@pytest.mark.parametrize(
+    ("playbook", "name", "good", "bad"),
+    [
+        ("migrate", "Refuse the move", {"_hf_reasons": []}, {"_hf_reasons": ["it differs"]}),
+        ("migrate", "Fail if the run had to go back", planned(), planned(fault="it differs")),
+        ("restore", "Fail, unless", {"_hf_restored": {}}, {"_hf_restored": {"msg": "timed out"}}),
+        ("restore", "Fail, unless", {"_hf_restored": {"msg": "timed out", "opened": True}}, {"_hf_restored": {"msg": "timed out"}}),
+        ("tasks/restore/report", "Fail if no token", planned(lost_token=False), planned(lost_token=True)),
+        ("status", "Fail when", {"_hf_shown": {"fault": ""}}, {"_hf_shown": {"fault": "n3 is sealed"}}),
+        (ROTATION, "Keep the old key", {"_hf_new_key": {"failed": False}}, {"_hf_new_key": {"failed": True}}),
+        ("tasks/show", "Fail when the stored keys", {"_hf_shown": {"key_fault": ""}}, {"_hf_shown": {"key_fault": "wrong"}}),
+        ("rekey", "Fail if the stored keys", {"_hf_proven": {"key_fault": ""}}, {"_hf_proven": {"key_fault": "wrong"}}),
+        ("decommission", "Stop if the stored keys", {"_hf_tried": {}}, {"_hf_tried": {"failed": False, "msg": "wrong keys"}}),
+        ("clean", "Stop if a server", {**GROUP, **REMOVED}, {**GROUP, **KEPT}),
+        ("clean", "Stop if a server", {**GROUP, **KEPT, "inventory_hostname": "retired"}, {**GROUP, **KEPT}),
+        ("shrink", "Fail if a removed server", {**LEAVING, **REMOVED}, {**LEAVING, **KEPT}),
+        ("shrink", "Fail if a removed server", {**LEAVING, **KEPT, "inventory_hostname": "retired"}, {**LEAVING, **KEPT}),
+    ],
+)
+def test_a_fault_fails_the_run(playbook, name, good, bad):
+    assert [fails(task(playbook, name), variables) for variables in (good, bad)] == [False, True]
+
+
+RECOVERY = planned(
+    stopping=["best", "other", "lost"], recovering=["best"], emptied=["other", "lost"], starting=["best", "other", "joined"], ours=["best"]
+)
+
+
+@pytest.mark.parametrize(
+    ("name", "state", "hosts"),
+    [
+        ("Stop and disable", "stopped", ["best", "other", "lost"]),
+        ("Copy the survivor's data", "copied", ["best"]),
+        ("Move the data", "moved", ["other", "lost"]),
+        ("Make the survivor", "recovered", ["best"]),
+        ("Record that", "finished", ["best", "other", "joined"]),
+    ],
+)
+def test_each_step_of_a_recovery_acts_on_its_own_hosts(name, state, hosts):
+    found = task("recover_quorum", name)
+    assert found["holdfast.raft.raft_data"]["state"] == state
+    everybody = ("best", "other", "lost", "joined", "unreachable")
+    assert [host for host in everybody if holds(found["when"], {**RECOVERY, "inventory_hostname": host})] == hosts
+
+
+@pytest.mark.parametrize(
+    ("playbook", "name", "variable"),
+    [
+        ("recover_quorum", "Read the Raft log", "_hf_data"),
+        ("recover_quorum", "Stop and disable", "_hf_stopped"),
+        ("recover_quorum", "Choose the survivor", "holdfast_plan"),
+        ("recover_quorum", "Read the node IDs", "_hf_started"),
+        ("recover_quorum", "Connect to the members", "_hf_started"),
+        ("migrate", "Find the server", "_hf_data"),
+        ("steps/stop_and_start", "Stop and disable", "_hf_stopped"),
+        ("drill", "Find the hosts", "_hf_host"),
+        ("restore", "Find a token that the restored", "holdfast_plan"),
+    ],
+)
+def test_results_are_registered_under_the_names_that_the_plan_reads(playbook, name, variable):
+    assert task(playbook, name)["register"] == variable
+
+
+CHECK = {"ansible_check_mode": True}
+REST = {"saved": [{}], "certified": [{}]}
+OTHER_KEYS = planned(other_shares="/old.json")
+
+
+@pytest.mark.parametrize(
+    ("playbook", "name", "runs", "skips"),
+    [
+        ("drill", "End without", planned(no_drill="PostgreSQL"), planned(no_drill="")),
+        ("clean", "Remove the tables", planned(in_database=True), planned(in_database=False)),
+        ("clean", "Copy the keys", {"_hf_rest": REST}, {"_hf_rest": REST, **CHECK}),
+        ("clean", "Remove the keys", {"_hf_rest": REST}, {"_hf_rest": {**REST, "kept": "of another cluster"}}),
+        ("clean", "Remove the certificates", {"_hf_rest": REST}, {"_hf_rest": {**REST, "kept": "of another cluster"}}),
+        ("decommission", "Save a last snapshot", {}, {"holdfast_backup": "false"}),
+        ("decommission", "Try the keys", planned(in_database=False, leave_sealed=False), planned(in_database=False, leave_sealed=True)),
+        ("decommission", "Save the keys", {}, CHECK),
+        ("restore", "Replace the stored keys", OTHER_KEYS, planned(other_shares="")),
+        ("restore", "Replace the stored keys", OTHER_KEYS, {**OTHER_KEYS, **CHECK}),
+        ("tasks/restore/replace_keys", "Save the key file", planned(replaces_keys=True), planned(replaces_keys=False)),
+        ("restore", "Plan the repair", {"_hf_restored": {"opened": True}}, {"_hf_restored": {}}),
+        ("steps/rejoin", "Move its data", planned(emptied=["n1"]), planned(emptied=["n2"], reopened=["n1"])),
+        ("migrate", "Replace the stored keys", planned(keys_due=True), planned(keys_due=False)),
+        (ROTATION, "Keep the current key", planned(resumed=False), planned(resumed=True)),
+        (ROTATION, "Write the new key", planned(resumed=False), planned(resumed=True)),
+        ("rekey", "Refuse a rekey", planned(rotating=["n1"]), planned(rotating=[])),
+        ("shrink", "Remove the node", LEAVING, {**LEAVING, **planned(service="bao")}),
+        ("shrink", "Remove the node", LEAVING, {**LEAVING, "_hf_reached": {"unreachable": True}}),
+        ("snapshot", "Save the snapshot", planned(in_database=False, can_save=True), planned(in_database=True, can_save=True)),
+        ("snapshot", "Save both tables", planned(in_database=True, can_save=True), planned(in_database=False, can_save=True)),
+    ],
+)
+def test_a_task_runs_only_when_it_is_due(playbook, name, runs, skips):
+    assert [holds(task(playbook, name)["when"], variables) for variables in (runs, skips)] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("playbook", "name", "option", "on", "off"),
+    [
+        ("tasks/configure", "Apply", "allow_unmount", {"holdfast_confirm": "prod"}, {"holdfast_confirm": "test"}),
+        ("tasks/configure", "Apply", "allow_unmount", {"holdfast_confirm": "prod"}, {}),
+        ("recover_quorum", "Make the survivor", "ignore_quorum", {"holdfast_recover_despite_quorum": "true"}, {}),
+        ("tasks/restore/fetch", "Fetch", "rebuilt", planned(source={"rebuilt": True}), planned(source={"rebuilt": False})),
+        ("restore", "Restore", "force", planned(forced=True), planned(forced=False)),
+        ("restore", "Restore", "backup", planned(backup=True), planned(backup=False)),
+        ("restore", "Restore", "take_over", {"_hf_take_over": True}, {"_hf_take_over": False}),
+        ("shrink", "Remove, one safe step", "force", {"_hf_force": True}, {"_hf_force": False}),
+    ],
+)
+def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option, on, off):
+    found = next(one for one in tasks(playbook) if one["name"].startswith(name))
+    (options,) = [value for key, value in found.items() if key.startswith("holdfast.raft.")]
+    template = JINJA.from_string(str(options[option]))
+    assert [template.render({**planned(name="prod"), **variables}) for variables in (on, off)] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("playbook", "names"),
+    [
+        (
+            "recover_quorum",
+            "Plan and check; Stop and disable; Choose the survivor; Copy the survivor; Move the data; Make the survivor; "
+            "Compare the membership; Join the other; Check that every; Save a snapshot; Record that",
+        ),
+        (
+            "migrate",
+            "Plan and check; Refuse the move; Start the servers; Create the canaries; Stop the old; Convert and restore; Restart servers; "
+            "Unseal the new; Replace the stored; Compare the two; Choose the new servers; Join the servers; Stop the new; "
+            "Release the old; Start the old; Remove the canaries; Fail if the run",
+        ),
+        ("restore", "Restore both; Replace the stored keys; Plan the repair; Repair the followers; Report the result"),
+        ("clean", "Find out which; Remove the tables; Remove the node; Stop if a server; Check that no; Copy the keys; Remove the keys"),
+        ("decommission", "Save a last; Try the keys; Stop if the stored; Save the keys; Remove everything"),
+        ("tasks/restore/replace_keys", "Save the key file; Save the command's; Keep the keys that are valid from now on, in"),
+        ("rekey", "Refuse a rekey; Replace the seal key; Run the rekey; Prove the new keys; Fail if"),
+        (ROTATION, "Save the old key; Keep the current key; Write the new key; Wait until; Keep the old key; Remove the old key"),
+        ("shrink", "Determine the members; Remove, one safe step; Remove the node"),
+        ("snapshot", "Save the snapshot; Save both tables; Read the outcome; Remove the snapshots"),
+    ],
+)
+def test_checks_and_copies_come_before_the_steps_that_need_them(playbook, names):
+    places = [tasks(playbook).index(task(playbook, name)) for name in names.split("; ")]
+    assert places == sorted(places)

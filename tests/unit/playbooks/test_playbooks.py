@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Checks of the rules that all playbooks must follow."""
+
+from __future__ import annotations
+
+import re
+
+import yaml
+from framework import ROOT
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+
+PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml")) + sorted((ROOT / "playbooks" / "steps").glob("*.yml"))
+HOSTS = re.compile(
+    r"\{\{ lookup\('holdfast\.raft\.cluster_hosts', holdfast_group \| default\('', true\)(, planned='\w+'(, lock=true)?)?\) \}\}"
+)
+
+
+def test_host_patterns_use_no_inventory_variables() -> None:
+    """Patterns are evaluated without a host, so a setting such as holdfast_restart=false in the inventory would be ignored."""
+    for path in PLAYBOOKS:
+        for play in yaml.safe_load(path.read_text()):
+            assert "hosts" not in play or HOSTS.fullmatch(play["hosts"]), f"{path.name}: {play['name']}"
+
+
+def test_controller_tasks_never_become_another_user() -> None:
+    """An inventory's ansible_become overrides the become keyword, and also applies to localhost."""
+    files = [path for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml")]
+    found = [
+        (path.name, after)
+        for path in files
+        for after in re.findall(r"(?m)^ +ansible_python_interpreter: .*ansible_playbook_python.*\n(.*)$", path.read_text())
+    ]
+    assert found
+    assert [name for name, after in found if "ansible_become: false" not in after] == []
+
+
+def test_playbooks_read_only_keys_that_the_plan_declares() -> None:
+    text = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
+    read = {*re.findall(r"holdfast_plan\.(\w+)", text), *re.findall(r"planned='(\w+)'", text)}
+    assert "restarting" in read
+    assert read - set(PlanResult.__annotations__) == set()

@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of downloading a release, with a mirror on loopback and the real gpg and gpgv."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import pathlib
+import shutil
+import types
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from framework.release_mirror import Mirror, Signer
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download, publishers
+from ansible_collections.holdfast.raft.tests.unit.plugins.releases import packed, program
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("gpg"), reason="gnupg is not installed")]
+ARCHIVE, SIGNATURE = "v2.6.2/openbao_2.6.2_linux_amd64.tar.gz", "checksums.txt.gpgsig"
+CONTENT = b"the published archive"
+LITERAL = f"sha256:{hashlib.sha256(CONTENT).hexdigest()}"
+
+
+@pytest.fixture(scope="module")
+def signer():
+    with contextlib.closing(Signer()) as found:
+        yield found
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch, signer):
+    """Provide a server that stands in for both publishers, with OpenBao 2.6.2."""
+
+    def publish(archive=ARCHIVE, signature=SIGNATURE, by=signer):
+        (tmp_path / archive).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / archive).write_bytes(CONTENT)
+        (tmp_path / "key.asc").write_bytes(by.key)
+        by.publish(tmp_path / archive, signature)
+
+    def fetch(release="openbao 2.6.2", processor="x86_64", **given):
+        return pathlib.Path(download.fetch(download.Source(release, **given), processor, str(tmp_path / "cache")))
+
+    with contextlib.closing(Mirror(tmp_path)) as mirror:
+        for product in publishers.PUBLISHERS:
+            monkeypatch.setitem(
+                publishers.PUBLISHERS, product, publishers.Publisher(mirror.url, f"{mirror.url}/key.asc", signer.fingerprint)
+            )
+        said = []
+        monkeypatch.setenv("no_proxy", "127.0.0.1")
+        monkeypatch.setattr(
+            download, "Display", lambda: types.SimpleNamespace(display=lambda text, stderr: said.append(text), warning=said.append)
+        )
+        publish()
+        yield types.SimpleNamespace(mirror=mirror, publish=publish, fetch=fetch, said=said, key=str(tmp_path / "key.asc"))
+
+
+@pytest.mark.parametrize(
+    ("release", "processor", "archive", "signature"),
+    [
+        ("OpenBao v2.10.0", "aarch64", "v2.10.0/openbao_2.10.0_linux_arm64.tar.gz", SIGNATURE),
+        ("openbao 2.5.1", "x86_64", "v2.5.1/bao_2.5.1_Linux_x86_64.tar.gz", "checksums-linux.txt.gpgsig"),
+        ("vault 2.0.1", "x86_64", "2.0.1/vault_2.0.1_linux_amd64.zip", "vault_2.0.1_SHA256SUMS.sig"),
+    ],
+)
+def test_each_layout_is_found_by_version_and_by_url(site, release, processor, archive, signature):
+    site.publish(f"copy/{archive}", signature)
+    site.publish(archive, signature)
+    assert site.fetch(release, processor).read_bytes() == site.fetch(f"{site.mirror.url}/copy/{archive}").read_bytes() == CONTENT
+
+
+def test_all_hosts_share_one_download_until_the_cached_file_changes(site, monkeypatch):
+    monkeypatch.setattr(download, "PROGRESS_INTERVAL_S", -1)
+    with ThreadPoolExecutor() as pool:
+        (path,) = set(pool.map(site.fetch, ["openbao 2.6.2"] * 3))
+    os.utime(path, (1, 1))  # As in a copy of the cache.
+    assert (site.fetch(), len(site.mirror.requests)) == (path, 4)
+    assert f"{path.name}: 0 of 0 MiB" in site.said
+    path.write_bytes(b"damaged")
+    assert site.fetch().read_bytes() == CONTENT
+
+
+@pytest.mark.parametrize(
+    ("file", "message"),
+    [
+        (ARCHIVE, "the signed list says"),
+        ("v2.6.2/checksums.txt", "changed after it was signed"),
+        (f"v2.6.2/{SIGNATURE}", "signature cannot be read"),
+        ("key.asc", "no PGP public key"),
+    ],
+)
+@pytest.mark.parametrize("is_cut", [False, True])
+def test_a_changed_or_cut_file_is_refused_and_not_kept(site, tmp_path, file, message, is_cut):
+    (tmp_path / file).write_text("<html>another file</html>")
+    site.mirror.cut = file if is_cut else ""
+    with pytest.raises(Refused, match=f"{'ended after 10 of' if is_cut else message}.*Nothing was changed$"):
+        site.fetch()
+    assert list((tmp_path / "cache").rglob("*.gz")) == []
+
+
+def test_only_a_key_file_of_the_operator_replaces_the_pinned_key(site, tmp_path, signer):
+    with contextlib.closing(Signer()) as other:
+        site.publish(by=other)
+        (tmp_path / "key.asc").write_bytes(b"\xef\xbb\xbf" + (signer.key + other.key).replace(b"\n", b"\r\n"))
+        assert site.fetch(key=site.key).read_bytes() == CONTENT
+        for key in ("", f"{site.mirror.url}/key.asc"):
+            with pytest.raises(Refused, match=f"{other.fingerprint}, and the publisher's is {signer.fingerprint}"):
+                site.fetch(key=key)
+        other.revoke()
+        for content, message in ((other.key, "has been revoked"), (signer.gpg("--export"), "signed with another key")):
+            (tmp_path / "key.asc").write_bytes(content)
+            with pytest.raises(Refused, match=message):
+                site.fetch(key=site.key)
+
+
+def test_an_expired_key_gives_a_warning(site):
+    with contextlib.closing(Signer("20200101T000000")) as old:
+        site.publish(by=old)
+    assert site.fetch(key=site.key).read_bytes() == CONTENT
+    assert "has expired" in site.said[0]
+
+
+def test_the_signed_files_of_another_version_do_not_count(site, tmp_path):
+    (tmp_path / "v2.6.2").rename(tmp_path / "v2.6.3")
+    with pytest.raises(Refused, match=r"no checksum for openbao_2\.6\.3"):
+        site.fetch("openbao 2.6.3")
+
+
+def test_only_a_literal_checksum_replaces_the_signature(site, tmp_path):
+    (tmp_path / "v2.6.2" / SIGNATURE).unlink()
+    assert site.fetch(checksum=LITERAL).read_bytes() == CONTENT
+    for checksum, message in ((f"sha256:{'0' * 64}", "checksum of"), (f"sha256:{site.mirror.url}/v2.6.2/checksums.txt", "gpgsig cannot")):
+        with pytest.raises(Refused, match=message):
+            site.fetch(checksum=checksum)
+
+
+def test_the_password_of_a_mirror_is_sent_only_there_and_never_shown(site):
+    mirror = site.mirror.url.replace("//", "//a:s3cret%2F@")
+    site.fetch(mirror=mirror)
+    assert [login for _path, login in site.mirror.requests] == ["Basic YTpzM2NyZXQv"] * 2 + [None, "Basic YTpzM2NyZXQv"]
+    with pytest.raises(Refused, match="Check the version") as failure:
+        site.fetch("openbao 9.9.9", mirror=mirror)
+    assert "s3cret" not in f"{failure.value} {site.said}"
+
+
+@pytest.mark.parametrize(
+    "release", ["openbao", "2.6.2", "openbao 2.6", "vault latest", "openbao-2.6.2", "openbao2.6.2", "vault 2.0.1+ent", "consul 1.2.3"]
+)
+def test_an_incomplete_version_is_refused(release):
+    with pytest.raises(Refused, match="the product and its whole version"):
+        download.is_download(release)
+
+
+@pytest.mark.parametrize("release", ["auto", "vault_2.0.1_linux_amd64.zip", "/srv/vault 2.0.1", "holdfast-node-0.3.0-1234abcd.tar"])
+def test_a_path_stays_a_path(release):
+    assert not download.is_download(release)
+
+
+def test_the_drill_downloads_only_a_new_version(site, tmp_path, signer):
+    signer.publish(packed(tmp_path / ARCHIVE, {"bao": program(processor=62)}), SIGNATURE)
+    options = {"package": "openbao 2.6.2", "package_checksum": "", "extras": [], "archive_cache": str(tmp_path / "cache")}
+    server = {"product": "OpenBao", "version": "2.6.2", "installation": "", "processor": "x86_64", "target": ""}
+    assert (_drill_inputs.new_version(options, server, RunVariables({})), site.mirror.requests) == (("", []), [])
+    assert _drill_inputs.new_version(options, {**server, "version": "2.6.1"}, RunVariables({}))[0].endswith("_linux_amd64.tar.gz")
