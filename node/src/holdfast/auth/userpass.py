@@ -170,7 +170,7 @@ class Userpass(AuthMethod):
             parameters=_PASSWORD,
             caseless=_NAME,
             grants=Grants.POSSIBLY,
-            defines_access=True,
+            limits_advice=LOGIN_LIMITS,
         ),
         MountRoute(
             "users/:username/policies",

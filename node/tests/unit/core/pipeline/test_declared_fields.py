@@ -99,7 +99,9 @@ async def test_every_role_and_user_refuses_a_restriction_that_it_would_ignore(de
 
 
 async def test_no_request_of_an_application_is_refused_for_a_surplus_field(dev: Any, routes: Any) -> None:
-    of_applications = re.compile(r"/(login|create|renew|lookup|data|metadata|issue|sign|encrypt|wrapping)\b|secret-id$")
+    of_applications = re.compile(
+        r"/(login|password|create|renew|lookup|data|metadata|issue|sign|encrypt|wrapping)\b|secret-id$"
+    )
     paths = [path for path, route in routes if of_applications.search(path) and Operation.UPDATE in route.handlers]
     paths.remove("auth/approle/role/name/bind-secret-id")  # This is a setting of the role.
     assert len(paths) > 25
