@@ -117,7 +117,8 @@ def sanity_of_checkout(*options: str) -> bool:
     """Run the sanity tests on all files of the collection, its tests included. `options` are for ansible-test."""
     if not shutil.which("shellcheck"):
         print("shellcheck: skipped, it is not installed", flush=True)
-    return ansible_test("sanity", checkout(), "--requirements", *options, *(f"--exclude={name}/" for name in ("node", "bench", "tools")))
+    excluded = ("node", "bench", "tools", "tests/released")
+    return ansible_test("sanity", checkout(), "--requirements", *options, *(f"--exclude={name}/" for name in excluded))
 
 
 def checkout(place: str = "checkout") -> pathlib.Path:

@@ -1,0 +1,316 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that the checks of released versions can fail. NODE_BINARY names another program to check."""
+
+from __future__ import annotations
+
+import copy
+import json
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+import check_inventories
+import check_requests
+from check_surface import compare
+from replay import load
+from sets import audit_error
+
+pytestmark = pytest.mark.gate
+
+HERE = Path(__file__).resolve().parent
+PROGRAM = os.environ.get("NODE_BINARY") or HERE.parents[1] / ".venv" / "bin" / "holdfast"
+SURFACE = {
+    "names": {"playbooks": ["build", "grow"]},
+    "options": {
+        "module join": {
+            "url": {"type": "str", "required": True},
+            "retry": {"type": "bool", "default": False, "aliases": ["again"]},
+            "scheme": {"type": "str", "choices": ["http", "https"]},
+            "port": {"type": "int"},
+        }
+    },
+    "constraints": {"module join": []},
+}
+JOIN = SURFACE["options"]["module join"]
+
+
+def changed(change: Callable[[dict[str, Any], dict[str, Any]], Any]) -> list[str]:
+    """Return the faults after `change(surface, options of the module)`."""
+    now = copy.deepcopy(SURFACE)
+    change(now, now["options"].get("module join"))
+    return compare(SURFACE, now)
+
+
+@pytest.mark.parametrize(
+    ("change", "fault"),
+    [
+        (lambda now, _: now["names"]["playbooks"].remove("grow"), "playbooks: grow is gone"),
+        (lambda now, _: now["options"].clear(), "module join was removed"),
+        (lambda _, join: join.pop("port"), "module join: port was removed, or renamed without an alias"),
+        (lambda _, join: join["retry"].pop("aliases"), "module join: retry has no alias again any more"),
+        (lambda _, join: join["port"].update(type="bool"), "module join: port takes bool instead of int"),
+        (lambda _, join: join["scheme"].update(choices=["https"]), "module join: scheme does not take http any more"),
+        (lambda _, join: join["url"].update(choices=["a"]), "module join: url does not take any other text any more"),
+        (
+            lambda _, join: join["retry"].update(default=True),
+            "module join: the default of retry is True instead of False",
+        ),
+        (lambda _, join: join["port"].update(required=True), "module join: port has become required"),
+        (lambda _, join: join.update(new={"required": True}), "module join: new is new and required"),
+        (
+            lambda now, _: now["constraints"]["module join"].append(["mutually_exclusive", "url", "port"]),
+            "module join: a new rule: mutually_exclusive url port",
+        ),
+    ],
+)
+def test_a_narrower_surface(change: Any, fault: str) -> None:
+    assert changed(change) == [fault]
+
+
+def test_additions_are_fine() -> None:
+    def add(now: dict[str, Any], join: dict[str, Any]) -> None:
+        now["names"]["playbooks"].append("drill")
+        join["new"] = {"type": "str"}
+        join["gate"] = {**join.pop("port"), "type": "float", "aliases": ["port"]}
+        join["scheme"]["choices"].append("unix")
+        now["constraints"]["module join"].append(["mutually_exclusive", "url", "new"])
+
+    assert changed(add) == []
+
+
+def faults_of(name: str, tmp_path: Path, change: Callable[[dict[str, Any]], Any]) -> list[str]:
+    """Return the faults of the set `name`, without the version, after `change` has edited its manifest."""
+    archive = next(HERE.glob(f"*/data/{name}.tar.xz"))
+    place = tmp_path / archive.parts[-3] / "data"
+    place.mkdir(parents=True)
+    for path in [*HERE.glob("*.py"), archive]:
+        shutil.copy(path, place if path == archive else tmp_path)
+    manifest = json.loads(archive.with_name("manifest.json").read_text())
+    manifest["sets"] = {name: manifest["sets"][name]}
+    change(manifest["sets"][name])
+    (place / "manifest.json").write_text(json.dumps(manifest))
+    command = [sys.executable, tmp_path / "check_data.py", PROGRAM]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    *faults, count = result.stdout.splitlines()
+    assert (result.returncode, count.split()[0]) == (1, str(len(faults)))
+    return [fault.removeprefix(f"{archive.parts[-3]} ") for fault in faults]
+
+
+def question(spec: dict[str, Any], ask: str, **fields: Any) -> dict[str, Any]:
+    """Return the set's first question with this request and these fields."""
+    return next(
+        candidate for candidate in spec["questions"] if candidate["ask"] == ask and fields.items() <= candidate.items()
+    )
+
+
+def test_data_that_is_not_whole(tmp_path: Path) -> None:
+    """Make the manifest contradict the data."""
+
+    def change(spec: dict[str, Any]) -> None:
+        question(spec, "GET plain/upper")["data"] = {"name": "other"}
+        question(spec, "GET plain/deleted")["status"] = 200
+
+    assert faults_of("file", tmp_path, change) == [
+        "file: root asks GET plain/upper: data.name is 'upper' instead of 'other'",
+        "file: root asks GET plain/deleted: status 404 instead of 200",
+    ]
+
+
+def test_logins_that_are_not_whole(tmp_path: Path) -> None:
+    """Change one question of each type, for the data and for their snapshot."""
+
+    def change(spec: dict[str, Any]) -> None:
+        question(spec, "GET auth/approle/role/every-field")["data"]["token_num_uses"] = 4
+        question(spec, "POST sys/audit-hash/declared")["data"]["hash"] = "other"
+        question(spec, "GET sys/key-status")["least"] = {"encryptions": 10**9}
+        question(spec, "GET sys/metrics")["gauges"] = {"holdfast.snapshot.saved_timestamp_seconds": 1.0}
+        question(spec, "POST auth/approle/login", of=" (used up)")["status"] = 200
+        question(spec, "POST auth/userpass/login/locked")["status"] = 200
+        question(spec, "POST sys/wrapping/unwrap", by="wrapped token")["answer"]["auth"]["policies"] = ["app"]
+        spec["former shares"] = spec["shares"]
+
+    both = [
+        "root asks GET auth/approle/role/every-field: data.token_num_uses is 3 instead of 4",
+        "root asks POST sys/audit-hash/declared: data.hash is 'hmac-sha256:",
+    ]
+    last = [
+        "nobody asks POST auth/approle/login (used up): status 400 instead of 200",
+        "nobody asks POST auth/userpass/login/locked (locked): status 403 instead of 200",
+        "wrapped token asks POST sys/wrapping/unwrap: answer.auth.policies is ['app', 'default'] instead of ['app']",
+        "the server opens without the shares that it has had since its rekey",
+    ]
+    own = [
+        "root asks GET sys/key-status: data.encryptions is less than",
+        "root asks GET sys/metrics: gauges.holdfast.snapshot.",
+    ]
+    wanted = [f"logins: {fault}" for fault in both + own] + [f"logins: after a restart: {fault}" for fault in last]
+    wanted += [f"logins, its snapshot: {fault}" for fault in both + last]
+    faults = faults_of("logins", tmp_path, change)
+    assert [fault[: len(begin)] for fault, begin in zip(faults, wanted, strict=True)] == wanted
+
+
+def test_an_audit_device_that_does_not_write() -> None:
+    server = SimpleNamespace(output=lambda: "declared one\nenabled two\n")
+    assert audit_error({"logged": ["^declared (?=.*one)"]}, server) == ""
+    assert (
+        audit_error({"logged": ["^enabled (?=.*one)"]}, server, timeout=0)
+        == "no line of the audit log fits ^enabled (?=.*one)"
+    )
+
+
+def test_recovery_shares_that_do_not_count(tmp_path: Path) -> None:
+    faults = faults_of("seal-static", tmp_path, lambda spec: spec.update(shares=spec.pop("former shares")))
+    assert [fault.partition(" with 400")[0] for fault in faults] == [
+        f"seal-static{title}: POST sys/unseal is answered" for title in ("", ", its snapshot")
+    ]
+
+
+@pytest.mark.parametrize(
+    ("name", "title"), [("seal-transit", ""), ("seal-awskms", ""), ("controller-seal", ", by make cluster")]
+)
+def test_another_seal(name: str, title: str, tmp_path: Path) -> None:
+    faults = faults_of(
+        name, tmp_path, lambda spec: question(spec, "GET sys/seal-status")["answer"].update(recovery_seal=False)
+    )
+    assert faults == [f"{name}{title}: root asks GET sys/seal-status: answer.recovery_seal is True instead of False"]
+
+
+def test_an_upgrade_that_is_not_finished(tmp_path: Path) -> None:
+    def change(spec: dict[str, Any]) -> None:
+        question(spec, "GET sys/storage/raft/upgrade")["data"]["format"] = 2
+        del spec["snapshot"]
+
+    assert faults_of("upgraded", tmp_path, change) == [
+        "upgraded: root asks GET sys/storage/raft/upgrade: data.format is 3 instead of 2"
+    ]
+
+
+def test_identity_that_is_not_whole(tmp_path: Path) -> None:
+    """Change one question of each part."""
+
+    def change(spec: dict[str, Any]) -> None:
+        question(spec, "GET plain/granted/outer", by="cook")["status"] = 403
+        question(spec, "GET auth/jwt/role/every-field")["data"]["not_before_leeway"] = 0
+        question(spec, "GET auth/kubernetes/config")["data"]["token_reviewer_jwt_set"] = False
+        question(spec, "GET auth/token/roles/every-field")["data"]["path_suffix"] = ""
+        question(spec, "GET second/data/app")["status"] = 200
+        question(spec, "POST auth/jwt/login", of=" (unknown key)")["status"] = 200
+        del spec["snapshot"]
+
+    assert faults_of("identity", tmp_path, change) == [
+        "identity: cook asks GET plain/granted/outer: status 200 instead of 403",
+        "identity: root asks GET auth/jwt/role/every-field: data.not_before_leeway is -1 instead of 0",
+        "identity: root asks GET auth/kubernetes/config: data.token_reviewer_jwt_set is True instead of False",
+        "identity: root asks GET auth/token/roles/every-field: data.path_suffix is 'v1.0' instead of ''",
+        "identity: root asks GET second/data/app: status 404 instead of 200",
+        "identity: after a restart: nobody asks POST auth/jwt/login (unknown key): status 400 instead of 200",
+    ]
+
+
+def test_a_recovery_that_is_not_whole(tmp_path: Path) -> None:
+    def change(spec: dict[str, Any]) -> None:
+        spec["members"]["n3"] = True
+        del spec["snapshot"]
+
+    (faults,) = faults_of("recovered", tmp_path, change)
+    assert faults.startswith("recovered: the members (and whether they vote) are {'n1': True, 'n4': True} instead of")
+
+
+def test_a_second_upgrade_that_is_not_finished(tmp_path: Path) -> None:
+    def change(spec: dict[str, Any]) -> None:
+        question(spec, "GET sys/storage/raft/upgrade")["data"]["format"] = 3
+        del spec["snapshot"]
+
+    fault = "upgraded-twice: root asks GET sys/storage/raft/upgrade: data.format is 4 instead of 3"
+    assert faults_of("upgraded-twice", tmp_path, change) == [fault]
+
+
+def test_old_keys_that_do_not_open_their_snapshot(tmp_path: Path) -> None:
+    (faults,) = faults_of(
+        "controller-local", tmp_path, lambda spec: spec["old keys"].update(shares_file="secrets/init.json")
+    )
+    assert faults.startswith("controller-local, by make cluster: the module raft_snapshot fails")
+
+
+def test_engines_that_are_not_whole(tmp_path: Path) -> None:
+    """Change one question of each type."""
+
+    def change(spec: dict[str, Any]) -> None:
+        question(spec, "GET plain/slashes/acme/shop/app")["status"] = 403
+        question(spec, "GET pki/issuer/former/crl")["signed"]["says"]["revoked"].append("1")
+        root = question(spec, "GET root-ca/issuer/top/crl")["signed"]
+        root["says"]["number"] *= 1000
+        question(spec, "POST pki/issue/unstored")["signed"]["by"] = root["by"]
+        question(spec, "POST ssh/sign/ops")["signed"]["says"]["principals"] = ["root"]
+        question(spec, "POST transit/decrypt/aes128-gcm96")["body"] = question(
+            spec, "POST transit/decrypt/aes256-gcm96"
+        )["body"]
+        question(spec, "POST transit/verify/ecdsa-p521")["body"]["input"] = "YQ=="
+        question(spec, "POST transit/decrypt/retired", of=" (back to version 1)")["status"] = 200
+        del spec["snapshot"]
+
+    wanted = [
+        "engines: ann asks GET plain/slashes/acme/shop/app: status 200 instead of 403",
+        "engines: nobody asks GET pki/issuer/former/crl: crl.revoked is [",
+        "engines: nobody asks GET root-ca/issuer/top/crl: crl.number has fallen",
+        "engines: root asks POST pki/issue/unstored: certificate is not signed by the CA of then",
+        "engines: root asks POST ssh/sign/ops: signed_key.principals[0] is 'ops' instead of 'root'",
+        "engines: root asks POST transit/decrypt/aes128-gcm96 (version 1): status 400 instead of 200",
+        "engines: root asks POST transit/verify/ecdsa-p521 (version 1): data.valid is False instead of True",
+        (
+            "engines: after a restart: root asks POST transit/decrypt/retired (back to version 1): status "
+            "400 instead of 200"
+        ),
+    ]
+    faults = faults_of("engines", tmp_path, change)
+    assert [fault[: len(begin)] for fault, begin in zip(faults, wanted, strict=True)] == wanted
+
+
+@pytest.mark.parametrize("name", ["moved-openbao", "moved-vault", "upgraded-thrice"])
+def test_a_crl_of_another_ca(name: str, tmp_path: Path) -> None:
+    def change(spec: dict[str, Any]) -> None:
+        question(spec, "GET pki/issuer/present/crl")["signed"]["by"] = question(spec, "GET pki/issuer/former/crl")[
+            "signed"
+        ]["by"]
+        spec.pop("snapshot", None)
+
+    assert faults_of(name, tmp_path, change) == [
+        f"{name}: nobody asks GET pki/issuer/present/crl: crl is not signed by the CA of then"
+    ]
+
+
+def test_a_job_that_writes_again(tmp_path: Path) -> None:
+    faults = faults_of("jobs", tmp_path, lambda spec: spec["job"].update(holdfast_config_resend_only=["pki/roles/web"]))
+    assert faults == ["jobs, by jobs: configure changes what was in place"]
+
+
+def test_responses_that_differ_from_the_recording() -> None:
+    exchanges = [exchange for exchange in load(HERE / "0.3.0" / "requests.jsonl") if exchange["title"] == "hvac"]
+    by_path = {exchange["path"]: exchange for exchange in exchanges}
+    by_path["sys/policy/app"]["status"] = 200
+    by_path["auth/approle/login"]["response"]["auth"]["lease_duration"] = 60
+    group_id = by_path["identity/group"]["response"]["data"]["id"]
+    login = by_path["auth/userpass/login/ann"]["response"]["auth"]
+    entity_id = login["entity_id"]
+    login["entity_id"] = group_id
+    assert check_requests.check(Path(PROGRAM), exchanges) == [
+        "hvac: PUT sys/policy/app: status 204 instead of 200",
+        "hvac: POST auth/approle/login: response.auth.lease_duration is 3600 instead of 60",
+        f"hvac: POST auth/userpass/login/ann: response.auth.entity_id is '{entity_id}' instead of '{group_id}'",
+    ]
+
+
+def test_an_inventory_that_is_refused(tmp_path: Path) -> None:
+    """Leave out the recorded writes, so that the inventory's limits without effect are new."""
+    shutil.copy(HERE / "0.3.0" / "inventory.yml", tmp_path)
+    (tmp_path / "configure.jsonl").touch()
+    faults = check_inventories.check(Path(PROGRAM).absolute().parents[2], tmp_path)
+    assert [fault.partition(":")[0] for fault in faults] == ["configure fails", "build fails"]
+    assert all("max_versions" in fault for fault in faults)

@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The commit of each released version."""
+
+from __future__ import annotations
+
+COMMITS = {
+    "0.1.0": "4580f1bca8d6c9455d401fc37a680e1b49bab1a7",
+    "0.2.0": "1c3d46d034fb8946953815388be95fea79ad046c",
+    "0.3.0": "f6717211f78ee76a1abb1824a33b7856c11ba8e2",
+    "0.4.0": "4546e64d67eac93efd8f20ff97e936cf17c2abc5",
+}
