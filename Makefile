@@ -14,7 +14,7 @@ INVENTORY ?= inventories/local.yml
 STATE = $(or $(HOLDFAST_STATE_DIR),.state/local)
 CLEAN_INVENTORY = $(if $(filter inventories/local.yml,$(INVENTORY)),inventories/local-grow.yml,$(INVENTORY))
 # The directory with the interfaces and stored data of released versions, and the scripts that check them.
-RELEASED ?= ../shared/released
+RELEASED ?= tests/released
 # The number of paired measurements for `make bench BASE=<commit>`.
 PAIRS ?= 7
 # The number of seconds for which `make attack` fuzzes each parser.
@@ -205,12 +205,14 @@ test-node: venv ## Run the server's tests, and repeat its unit tests on every ot
 	$(BIN)/python -m tools.ci.pythons
 
 .PHONY: test-released
-test-released: venv ## Check compatibility with the interfaces and data of released versions; skipped without the RELEASED directory
-	@[ -d $(RELEASED) ] || { echo "test-released: skipped, there is no $(RELEASED)"; exit 0; }; \
-	python3 $(RELEASED)/check_surface.py . || exit 1; \
-	command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || \
+test-released: venv ## Check compatibility with the interfaces, requests, inventories and data of released versions
+	@[ -d "$(RELEASED)" ] || { echo "There is no directory $(RELEASED). Correct RELEASED, or leave it out."; exit 1; }
+	$(BIN)/python "$(RELEASED)/check_surface.py" .
+	$(BIN)/python tests/released/check_requests.py .
+	$(BIN)/python tests/released/check_inventories.py .
+	@command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || \
 	  { echo "released-data: skipped, PostgreSQL is not installed"; exit 0; }; \
-	python3 $(RELEASED)/check_data.py $(BIN)/holdfast
+	$(BIN)/python "$(RELEASED)/check_data.py" $(BIN)/holdfast
 
 .PHONY: test-units
 test-units: venv ## Run the collection's unit tests
