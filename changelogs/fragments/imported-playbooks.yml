@@ -17,7 +17,7 @@ breaking_changes:
     The report repeats the time.
   - >-
     playbooks - beside other plays, an imported playbook is skipped if ``--limit`` or the inventory leaves it no host. A direct call and a
-    file with a single plain import still fail.
+    file with only plain imports for one cluster still fail.
 bugfixes:
   - playbooks - a variable that cannot be templated is reported with its entry, and with the file that a lookup could not read.
   - playbooks - a playbook that is imported twice validates its variables both times, and ``migrate`` can be skipped by a condition.

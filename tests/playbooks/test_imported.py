@@ -147,6 +147,7 @@ def test_misplaced_keys_and_settings_stop_a_new_cluster_but_not_an_existing_one(
 
     link = repository.directory / "inventory/group_vars"
     link.symlink_to("../group_vars")
+    assert "repeat this command without --check" in repository.site("build", options="--check")
     assert "cannot see" not in repository.site("build", tags="vault", options="--tags vault")
     assert len(json.loads((repository.directory / "cluster/secrets/init.json").read_text())["keys"]) == 7
     repository.search_collection(finds_files=False)

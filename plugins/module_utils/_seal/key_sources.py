@@ -26,8 +26,17 @@ NAMED = re.compile(r"^[A-Za-z_][A-Za-z0-9_]*=(?=[^=])|^[A-Za-z0-9]*_[A-Za-z0-9_]
 ESCAPES = re.compile(r"\x1b\[[0-9;?]*[ -/]*[@-~]")  # terminal colour codes, which script(1) and tmux save
 KEY_LENGTHS = (32, 33)  # bytes of a cluster's only key, and of one share among several
 FINGERPRINT_LENGTH = 40  # characters; a note may name the PGP key of a key holder
-KEY_LABEL = re.compile(r"\b(Unseal|Recovery)\s+Key\s+(\d+)\s*(?:\([^)]*\)\s*)?:(.*)", re.IGNORECASE)
-ROOT_TOKEN = re.compile(r"(?im)^[^#\n]*?Initial Root Token:[ \t\xa0\"'`]*([^\s\"'`]+)|^[ \t]*root_token:[ \t\xa0\"']*([^\s\"']+)")
+LABEL = r"\b(Unseal|Recovery)\s+Key\s+(\d+)\s*(?:\([^)]*\)\s*)?:"
+KEY_LABEL = re.compile(rf"{LABEL}(.*?)(?={LABEL}|$)", re.IGNORECASE | re.MULTILINE)
+UNEDITED_KEY = re.compile(r"\s*(?:Unseal|Recovery) Key \d+:\s*\S+\s*")
+TOKEN_VALUE = r"[ \t\xa0\"'`]*([^\s\"'`]+)"
+# The first pattern that matches wins, so that a note cannot replace the line that the server printed.
+ROOT_TOKENS = (
+    re.compile(rf"(?m)^\s*Initial Root Token:\s*{TOKEN_VALUE}\s*$"),
+    re.compile(rf"(?m)^[ \t]*Initial Root Token:{TOKEN_VALUE}"),
+    re.compile(rf"(?m)^[ \t]*root_token:{TOKEN_VALUE}"),
+    re.compile(rf"(?im)^[^#\n]*?Initial Root Token:(?=\W*\w+[.-]\w){TOKEN_VALUE}"),
+)
 PRINTED_COUNT = re.compile(r"initialized\s+with\s+(\d+)")
 JSON_OPENING = re.compile(r"^[ \t]*\{", re.MULTILINE)
 YAML_FIELD = re.compile(r"\s*(\w+):(.*)")
@@ -72,9 +81,11 @@ def shares_in(content: bytes | None) -> list[str]:
 def damaged_line(content: bytes | None) -> int:
     """Return the number of the first line with a word that looks like a key share but is invalid, or 0."""
     for number, line in enumerate(_text_of(content).splitlines(), 1):
-        label = KEY_LABEL.search(line)
+        labels = list(KEY_LABEL.finditer(line))
         words = [word for word in _words(line.replace("{", " ")) if LIKE_SHARE.fullmatch(word)]
-        if not all(map(share_bytes, _labelled_key(label[3]) if label else words)):
+        if labels:
+            words = [key for label in labels for key in _labelled_key(label)]
+        if not all(map(share_bytes, words)):
             return number
     return 0
 
@@ -174,6 +185,8 @@ def parsed(content: bytes | None) -> dict[str, t.Any] | None:
 
 def json_span(text: str) -> slice | None:
     """Find the JSON object with keys or a token among other lines. Return None unless there is exactly one."""
+    if any(map(UNEDITED_KEY.fullmatch, text.splitlines())):
+        return None  # This is the text of `operator init`, and the JSON is a note.
     spans, end = [], 0
     for opening in JSON_OPENING.finditer(text):
         start = opening.end() - 1
@@ -193,12 +206,14 @@ def _yaml(text: str) -> dict[str, t.Any] | None:
     fields: dict[str, list[str]] = {}
     name = ""
     for line in text.splitlines():
-        value = line.partition("#")[0]
+        value, _sign, comment = line.partition("#")
+        if not _root_token(text) and any(_length(word) in KEY_LENGTHS for word in _key_words(comment)):
+            return None  # These are notes that number their keys with #.
         if field := YAML_FIELD.match(value):
             name, value = field.groups()
         if name in (*UNSEAL_KEY_FIELDS, *RECOVERY_KEY_FIELDS):
             item = value.strip()
-            keys = _labelled_key(item[2:]) if item.startswith("- ") else _key_words(item)
+            keys = _key_among_notes(item[2:]) if item.startswith("- ") else _key_words(item)
             fields.setdefault(name, []).extend(keys)
         elif any(_length(word) == KEY_LENGTHS[1] for word in _key_words(value)):
             return None  # These are notes, with keys under other names too.
@@ -208,13 +223,13 @@ def _yaml(text: str) -> dict[str, t.Any] | None:
 def _printed(text: str) -> dict[str, t.Any] | None:
     """Parse the text of `operator init`, to which people may have added notes."""
     lines = [line.strip() for line in text.splitlines() if not line.lstrip().startswith("#")]
-    labels = list(filter(None, map(KEY_LABEL.search, lines)))
-    unedited = [label for label in labels if label.start() == 0 and len(label[3].split()) == 1]
+    labels = [label for line in lines for label in KEY_LABEL.finditer(line)]
+    unedited = [label for label in labels if UNEDITED_KEY.fullmatch(label.string)]
     unedited_names = {label.group(1, 2) for label in unedited}
     keys: dict[str, list[str]] = {"unseal": [], "recovery": []}
     for label in labels:
         if label in unedited or label.group(1, 2) not in unedited_names:  # Otherwise it is a note on a former key.
-            keys[label[1].lower()] += _labelled_key(label[3])
+            keys[label[1].lower()] += _labelled_key(label)
     token = _root_token(text)
     if not token and not any(keys.values()):
         return None
@@ -227,7 +242,7 @@ def _printed(text: str) -> dict[str, t.Any] | None:
 
 def _unlabelled_keys(lines: t.Sequence[str], labelled: t.Sequence[str]) -> list[str]:
     """Return the keys whose label was reworded, or is on the line before. They have the length of the other keys."""
-    other_lines = [line for line in lines if not KEY_LABEL.search(line) and not ROOT_TOKEN.search(line)]
+    other_lines = [line for line in lines if not KEY_LABEL.search(line) and not _root_token(line)]
     words = _key_words("\n".join(other_lines))
     if not labelled:
         return words
@@ -235,21 +250,29 @@ def _unlabelled_keys(lines: t.Sequence[str], labelled: t.Sequence[str]) -> list[
     return [word for word in words if 0 < _length(word) == _length(labelled[0]) and share_bytes(word) not in known]
 
 
-def _labelled_key(value: str) -> list[str]:
-    """Return the key in the text after a label, or [] for a mere note. A damaged key is returned as an invalid one."""
-    candidates = _key_words(value)
-    if keys := [word for word in candidates if _length(word) in KEY_LENGTHS]:
+def _labelled_key(label: re.Match[str]) -> list[str]:
+    """Return the key after a label, or [] for a mere note. In an unedited line, any word counts as a key."""
+    keys = _key_among_notes(label[3])
+    if not keys and UNEDITED_KEY.fullmatch(label.string):
+        return [label[3].strip()]
+    return keys
+
+
+def _key_among_notes(text: str) -> list[str]:
+    """Return the first key in a part of a line, or []. A damaged key is returned as an invalid one."""
+    if keys := [word for word in _key_words(text) if _length(word) in KEY_LENGTHS]:
         return keys[:1]
-    words = value.split()
-    damaged = any(word in words[0] or len(word) > FINGERPRINT_LENGTH for word in candidates)
-    if damaged or len(words) == 1:
-        return [value.strip().strip("\"'")]
+    for position, word in enumerate(re.findall(r"[^\s\"'`(),;]+", text)):
+        is_path = "/" in word and word.islower()
+        if LIKE_SHARE.fullmatch(word) and not is_path and (position == 0 or len(word) > FINGERPRINT_LENGTH):
+            return [text.strip().strip("\"'")]
     return []
 
 
 def _key_words(text: str) -> list[str]:
     """Return the words that are keys or look like damaged ones, whatever punctuation surrounds them."""
-    words = re.findall(r"(?<![\w.+/])[A-Za-z0-9+/]+={0,2}", text)
+    without_links = re.sub(r"://[^\s,;]+", " ", text)
+    words = re.findall(r"(?<![\w.+/])[A-Za-z0-9+/]+={0,2}", without_links)
     return [word for word in words if _length(word) in KEY_LENGTHS or LIKE_SHARE.fullmatch(word)]
 
 
@@ -258,8 +281,10 @@ def _length(share: str) -> int:
 
 
 def _root_token(text: str) -> str:
-    match = ROOT_TOKEN.search(text)
-    return (match[1] or match[2]) if match else ""
+    for pattern in ROOT_TOKENS:
+        if match := pattern.search(text):
+            return match[1]
+    return ""
 
 
 def _text_of(content: bytes | None) -> str:

@@ -34,7 +34,7 @@ def cut_value_error(option: str) -> str:
         return ""
     for assignment, *stray_words in _assignments(option):
         name = assignment.partition("=")[0]
-        if not stray_words or name not in known():
+        if not "".join(stray_words).strip(",;") or name not in known():
             continue
         value = " ".join([parse_kv(assignment)[name], *stray_words]).strip()
         lost_part = f'"{" ".join(stray_words)}"'

@@ -16,6 +16,9 @@ import typing as t
 from ansible import context
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
+from ansible.utils.vars import load_extra_vars
+from jinja2 import StrictUndefined, TemplateError
+from jinja2.sandbox import SandboxedEnvironment
 
 IMPORT_KEYWORDS = ("import_playbook", "ansible.builtin.import_playbook", "ansible.legacy.import_playbook")
 
@@ -25,37 +28,55 @@ class Invocation:
     """The user's playbooks in this run.
 
     `directories` has those of the playbooks that import ours, directly or through others. `is_direct` is true if the run
-    has no other purpose than our playbooks. That includes a file with a single plain import, as the jobs of AWX are.
+    has no other purpose than our playbooks. That includes files with only plain imports for one cluster, such as the jobs
+    of AWX. `groups` has the values of holdfast_group in the imports.
     """
 
     directories: list[str] = dataclasses.field(default_factory=list)
     is_direct: bool = True
+    groups: set[str] = dataclasses.field(default_factory=set)
 
 
 def read_invocation(loader: DataLoader) -> Invocation:
     """Follow the imports of the playbooks on the command line."""
     invocation = Invocation()
     for name in context.CLIARGS.get("args") or ():
-        _follow(loader, str(name), pathlib.Path.cwd(), invocation)
+        _follow(loader, str(name), pathlib.Path.cwd(), {}, invocation)
+    if len(invocation.groups) > 1:
+        invocation.is_direct = False
     return invocation
 
 
-def _follow(loader: DataLoader, name: str, directory: pathlib.Path, invocation: Invocation) -> bool:
+def _follow(loader: DataLoader, name: str, directory: pathlib.Path, variables: dict[str, t.Any], invocation: Invocation) -> bool:
     """Add the playbook `name` to the invocation, and return whether it may lead to one of ours."""
     path = directory / name
     if name.startswith("holdfast.raft.") or _is_in_this_collection(path):
+        invocation.groups.add(str(variables.get("holdfast_group")))
         return True
     entries = _entries(loader, path)
-    if len(entries) != 1 or "when" in entries[0] or "tags" in entries[0] or "hosts" in entries[0]:
+    if not entries or any({"when", "tags", "hosts"} & set(entry) for entry in entries):
         invocation.is_direct = False
-    if not entries:  # The name is a template, or that of another collection's playbook.
+    if not entries:  # The name cannot be rendered, or is that of another collection's playbook.
         return True
-    imports = [str(entry[keyword]) for entry in entries for keyword in IMPORT_KEYWORDS if keyword in entry]
-    leads_to_ours = [_follow(loader, imported, path.parent, invocation) for imported in imports]
     own_directory = str(path.parent.resolve())
+    leads_to_ours = []
+    for entry in entries:
+        for keyword in set(IMPORT_KEYWORDS) & set(entry):
+            import_variables = {**variables, **entry["vars"]} if isinstance(entry.get("vars"), dict) else variables
+            available = {**import_variables, **load_extra_vars(loader), "playbook_dir": own_directory}
+            imported = _render(str(entry[keyword]), available)
+            leads_to_ours.append(_follow(loader, imported, path.parent, import_variables, invocation))
     if any(leads_to_ours) and own_directory not in invocation.directories:
         invocation.directories.append(own_directory)
     return any(leads_to_ours)
+
+
+def _render(name: str, variables: t.Mapping[str, t.Any]) -> str:
+    """Return the file name of an import. Leave it as it is if it needs Ansible's own filters or lookups."""
+    try:
+        return SandboxedEnvironment(undefined=StrictUndefined).from_string(name).render(variables)
+    except (TemplateError, AnsibleError, TypeError):
+        return name
 
 
 def _is_in_this_collection(playbook: pathlib.Path) -> bool:

@@ -18,8 +18,10 @@ import typing as t
 import yaml
 from ansible import context
 from ansible.errors import AnsibleError
+from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.invocation import read_invocation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import LOCATION_VARIABLES
 
@@ -32,6 +34,11 @@ def playbook() -> str:
     """Return the name of the last playbook on the command line, such as `status` for `holdfast.raft.status` or `status.yml`."""
     given = [os.path.basename(str(name)) for name in context.CLIARGS.get("args") or ()]
     return re.sub(r"\.ya?ml$", "", given[-1]).rpartition(".")[2] if given else ""
+
+
+def is_imported_dry_run() -> bool:
+    """Return whether this run is in check mode, and a playbook of the user's has imported ours."""
+    return bool(context.CLIARGS.get("check") and read_invocation(DataLoader()).directories)
 
 
 def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:

@@ -129,7 +129,7 @@ def warning(plan: Plan, generated: t.Iterable[str] = ()) -> str:
     if files:
         return (
             "An installed collection contains files of yours, and its next update deletes them. Move them now:\n"
-            f"{move_command(files, _destination(plan).path)}\n{_advice(plan)}"
+            f"{move_command(files, _destination(plan).path)}\nKeep plain keys out of git. {_advice(plan)}"
         )
     if variables:
         return f"A path leads into an installed collection, and its next update deletes all files there. {_advice(plan)}"
@@ -142,12 +142,15 @@ def move_command(files: t.Iterable[pathlib.Path], destination: pathlib.Path) -> 
     by_directory: dict[pathlib.Path, list[str]] = {}
     targets = set()
     renames = []
+    emptied = set()  # `ansible-galaxy collection verify` would report the directories that stay behind.
     # Of two files with one name, the tasks have used that in playbooks/, which has the shorter path.
     for file in sorted(files, key=lambda path: (len(path.parts), path)):
         target = destination / _relative(file)
         while target in targets or os.path.lexists(target):
             target = target.with_name(f"{target.name}.from-collection")
         targets.add(target)
+        if folders := _relative(file).parts[:-1]:
+            emptied.add(str(file.parents[len(folders) - 1]))
         if target.name == file.name:
             by_directory.setdefault(target.parent, []).append(str(file))
         else:
@@ -155,7 +158,10 @@ def move_command(files: t.Iterable[pathlib.Path], destination: pathlib.Path) -> 
     for directory, sources in by_directory.items():
         commands.append(shlex.join(["mkdir", "-p", str(directory)]))
         commands.append(shlex.join(["mv", "-i", *sources, f"{directory}/"]))
-    return f"({' && '.join(commands + renames)})"
+    commands += renames
+    if emptied:
+        commands.append(shlex.join(["find", *sorted(emptied), "-type", "d", "-empty", "-delete"]))
+    return f"({' && '.join(commands)})"
 
 
 def _is_misplaced(path: str) -> bool:

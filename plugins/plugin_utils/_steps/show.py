@@ -84,6 +84,8 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     run = dataclasses.replace(run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program)
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)
+    if plan.playbook == "build" and not summary.is_built(info, run) and command_line.is_imported_dry_run():
+        following = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
     said = summary.lines(info, run, evidence, findings) + (["next:", *following] if following else [])
     # The YAML result format folds long list items, which would break the commands. A single string is left intact.
     as_yaml = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default") == "yaml"

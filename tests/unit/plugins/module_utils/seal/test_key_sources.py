@@ -56,6 +56,10 @@ KEPT = {
     "copied from a terminal": "".join(f"{OFF}Unseal Key {n}: {key}{OFF}\r\n" for n, key in enumerate(SHARES, 1))
     + f"{OFF}\r\n{OFF}Initial Root Token: hvs.CAESIJ0{OFF}\r\n",
     "a list": json.dumps(SHARES, indent=2),
+    "labels on one line": ", ".join(f"Unseal Key {n}: {key}" for n, key in enumerate(SHARES, 1)),
+    "a key holder first": "\n".join(["Unseal key 1: Alice", *SHARES]),
+    "a list of key holders first": "\n".join(["keys:", "- Alice", "- Bob", *SHARES]),
+    "numbered like comments": "keys:\n{}\n#2 {}\n#3 {}".format(*SHARES),
     "with commas": ", ".join(SHARES),
     "variables of a shell": "".join(f"export VAULT_UNSEAL_KEY_{n}='{key}'\n" for n, key in enumerate(SHARES, 1)),
     "notes": "# the shares of production/europe/west, 2026\n" + "".join(f"{n}. {key}\n" for n, key in enumerate(SHARES, 1)),
@@ -114,6 +118,29 @@ def test_the_line_of_a_damaged_printed_key_is_named(value: str) -> None:
 def test_the_line_of_incomplete_or_repeated_json_is_named(text: str, line: int) -> None:
     assert not shares_in(text.encode())
     assert f"line {line}," in fault_of(text.encode(), "unseal keys")
+
+
+@pytest.mark.parametrize(
+    "note",
+    [
+        "Note on the initial root token: keep it offline",
+        "Old Initial Root Token: s.old (revoked)",
+        "root_token: below",
+        "Holder of unseal key 4: Bob",
+        "unseal key 4: Bob",
+        "- Unseal Key 4: Bob",
+        "# Unseal Key 4: Bob",
+        "Unseal Key 4 (Bob): offline",
+        "Unseal Key 4 (Bob): infra/vault/prod/unseal4",
+        "Unseal Key 4: see https://wiki.example/team-Platform/Runbooks/Secrets/Production/Unseal4",
+        '{"auth": {"client_token": "s.ci"}}',
+    ],
+)
+def test_a_note_changes_nothing(note: str) -> None:
+    content = f"{note}\nUnseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\nInitial Root Token: s.root\n".encode()
+    assert (shares_in(content), token_in(content), damaged_line(content)) == (SHARES, "s.root", 0)
+    new_keys = [bytes([number]) * 33 for number in (201, 202, 203)]
+    assert list(map(share_bytes, shares_in(replace_shares(content, new_keys, 2)))) == new_keys
 
 
 def test_a_truncated_key_is_reported() -> None:

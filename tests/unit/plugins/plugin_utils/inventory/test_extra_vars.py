@@ -47,6 +47,7 @@ def test_a_secret_is_not_repeated(option):
     [
         "",
         "@my file.yml",
+        "holdfast_cluster_name=t , other=1",
         '{"holdfast_release": "openbao 2.6.2"}',
         "holdfast_release='openbao 2.6.2'",
         " holdfast_force=true  holdfast_wipe=no other=1 ",

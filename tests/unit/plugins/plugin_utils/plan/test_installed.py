@@ -182,6 +182,7 @@ def test_the_printed_command_moves_everything_and_overwrites_nothing(playbooks, 
         "passwords/admin.yml.from-collection": "unused",
         "backups/one.snap": "snapshot",
     }
+    assert not (playbooks / "steps/secrets").exists()
     assert (repository / "backups").stat().st_mode & 0o777 == 0o700
     assert installed.warning(plan("status")) == ""
 
