@@ -46,12 +46,12 @@ help: ## Show the targets
 
 # Install only the packages that the playbooks need. The development tools are installed separately.
 $(BIN)/.plays: requirements/dev.txt
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || \
+	@"$(PYTHON)" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || \
 	  { echo "Python 3.11 or later is needed: sudo apt install python3 python3-venv, or make PYTHON=/path/to/python3.11"; exit 1; }
-	@$(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || \
+	@"$(PYTHON)" -c 'import ensurepip, venv' 2>/dev/null || \
 	  { echo "The venv module is missing: sudo apt install python3-venv"; exit 1; }
 	@echo "Setting up Ansible in $(VENV), once"
-	@$(PYTHON) -m venv $(VENV)
+	@"$(PYTHON)" -m venv $(VENV)
 	@$(BIN)/pip install --quiet --disable-pip-version-check -c requirements/dev.txt ansible-core requests cryptography
 	@touch $@
 
@@ -63,7 +63,7 @@ $(BIN)/.server: $(BIN)/.plays node/pyproject.toml
 
 $(BIN)/.ready: $(BIN)/.server requirements/dev.txt
 	@echo "Setting up the development tools in $(VENV), once: a minute or two, and 500 MB"
-	@$(BIN)/pip install --quiet --disable-pip-version-check --use-pep517 -r requirements/dev.txt
+	@$(BIN)/pip install --quiet --disable-pip-version-check --use-pep517 --no-compile -r requirements/dev.txt
 	@touch $@
 
 $(COLLECTION):
@@ -125,13 +125,19 @@ distclean: clean ## Run `make clean` and also remove .venv/
 demo: venv ## Demonstrate building, growing, shrinking, backing up and restoring a cluster; MODE=ha_storage uses PostgreSQL
 	$(BIN)/python -m tools.demo $(MODE)
 
+.PHONY: lint
+lint: venv ## Run ruff and check the import contracts
+	cd node && ruff check . && lint-imports --no-cache
+	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
+	PYTHONPATH=build $(BIN)/lint-imports --no-cache
+
 .PHONY: check
-check: venv ## Run the linters and type checks
-	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-node check-collection
+check: venv ## Run all linters and type checks
+	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-collection check-node lint
 
 .PHONY: check-node
 check-node:
-	cd node && ../$(BIN)/ruff check . && ../$(BIN)/mypy && ../$(BIN)/mypy --config-file tests/mypy.ini tests && ../$(BIN)/lint-imports --no-cache
+	cd node && ../$(BIN)/mypy
 
 TYPES = cd build && ../$(BIN)/mypy --strict --explicit-package-bases --namespace-packages --ignore-missing-imports \
   $(foreach kind,action filter module_utils modules plugin_utils,-p ansible_collections.holdfast.raft.plugins.$(kind))
@@ -139,31 +145,32 @@ TYPES = cd build && ../$(BIN)/mypy --strict --explicit-package-bases --namespace
 .PHONY: check-collection
 check-collection:
 	$(TYPES)
-	PYTHONPATH=build $(BIN)/lint-imports --no-cache
-	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
 	@# _export runs only on the controller.
 	vermin -t=3.8- --no-tips --violations -q --exclude-regex /_export/ plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
 	yamllint -s .
 	ansible-lint --offline
 	antsibull-changelog lint
 
-PYTEST := $(CURDIR)/$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder --tb=short
+# Two targets run at once. Idle servers need processor time too, so more workers make two cores slower.
+WORKERS ?= 2
+PYTEST := "$(CURDIR)/$(BIN)/python" -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --tb=short --durations=10
+test test-slow gates: export PYTHONPATH := $(CURDIR)/tests/framework/startup
 # A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see docs/testing.md.
 SLOW := slow or root or postgres
 FAST_NODE_TESTS := -m "not ($(SLOW))"
-SLOW_NODE_TESTS := -m "$(SLOW)" --durations=12
+SLOW_NODE_TESTS := -m "$(SLOW)"
 FAST_TESTS := -m "not (gate or live or $(SLOW))"
-SLOW_TESTS := -m "not (gate or live) and ($(SLOW))" --durations=12
+SLOW_TESTS := -m "not (gate or live) and ($(SLOW))"
 TESTS := tests/live tests/playbooks tests/servers tests/unit
 PARTS := $(BIN)/python -m tools.ci.run_targets
 
 .PHONY: test
-test: venv ## Run the linters, type checks and fast tests (no root); KEEP_GOING=1 continues after a failure
-	@$(PARTS) --jobs=2 test-collection-fast test-node-fast check
+test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues after a failure
+	@$(PARTS) --jobs=2 test-collection-fast test-node-fast lint
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-sanity test-released test-roles
+	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-pythons test-released test-sanity check test-roles
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`
@@ -176,7 +183,6 @@ test-node-fast: venv
 .PHONY: test-node-slow
 test-node-slow: venv
 	cd node && $(PYTEST) $(SLOW_NODE_TESTS)
-	$(BIN)/python -m tools.ci.pythons
 
 .PHONY: test-collection-fast
 test-collection-fast: venv
@@ -200,9 +206,12 @@ quick: venv ## Lint the files that differ from origin/main and run the fast unit
 	$(PYTEST) $(FAST_TESTS) tests/unit
 
 .PHONY: test-node
-test-node: venv ## Run the server's tests, and repeat its unit tests on every other installed Python >= 3.11
-	cd node && $(PYTEST) --durations=12
-	$(BIN)/python -m tools.ci.pythons
+test-node: venv ## Run the server's tests
+	cd node && $(PYTEST)
+
+.PHONY: test-pythons
+test-pythons: venv ## Run `make cluster` and `make test` in a copy without .git, on the newest Python or on VERSIONS="3.12 3.13"
+	$(BIN)/python -m tools.ci.pythons $(VERSIONS)
 
 .PHONY: test-released
 test-released: venv ## Check compatibility with the interfaces, requests, inventories and data of released versions
@@ -215,14 +224,14 @@ test-released: venv ## Check compatibility with the interfaces, requests, invent
 	$(BIN)/python "$(RELEASED)/check_data.py" $(BIN)/holdfast
 
 .PHONY: test-units
-test-units: venv ## Run the collection's unit tests
-	$(PYTEST) tests/unit
+test-units: venv ## Run the collection's unit tests, and its tests with single servers
+	$(PYTEST) -m "not gate" tests/servers tests/unit
 
 .PHONY: test-live
 test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_BIN, or else Vault from conda-forge
 	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
 	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
-	BAO_BIN="$$program" $(PYTEST) --durations=12 -m "live and not gate" $(TESTS)
+	BAO_BIN="$$program" $(PYTEST) -m "live and not gate" $(TESTS)
 
 .PHONY: sim
 sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes
@@ -256,7 +265,7 @@ attack: venv ## Fuzz each parser for SECONDS (default 900), then run the flood t
 
 .PHONY: test-plays
 test-plays: venv ## Run the playbook tests on local servers: the cluster lifecycle, operator mistakes and AWX jobs
-	$(PYTEST) --durations=12 -m "not gate" tests/playbooks
+	$(PYTEST) -m "not gate" tests/playbooks
 
 .PHONY: test-molecule
 test-molecule: venv ## Run the Molecule scenarios for a cluster and for each role
@@ -302,7 +311,7 @@ dist: plays ## Build the Galaxy artefact and the server's archive for sites with
 
 .PHONY: collection
 collection: ## Build only the Galaxy artefact, in dist/; needs ansible-galaxy and no internet
-	@$(PYTHON) -m tools.release.artefact --without-wheels dist
+	@"$(PYTHON)" -m tools.release.artefact --without-wheels dist
 
 .PHONY: release
 release: venv ## Check that the version numbers agree, then build the release for REPOSITORY=https://…

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import pathlib
 import sys
@@ -14,8 +15,11 @@ sys.path.append(str(pathlib.Path(__file__).parent))  # ansible-test does not add
 from framework import ROOT
 
 LIVE = ROOT / "tests" / "live"
+PLAYBOOKS = ROOT / "tests" / "playbooks"
 MARKERS = (
-    "slow: takes several seconds, or needs a large program such as promtool",
+    "slow: takes several seconds, or needs a large program such as promtool; set for every test in tests/playbooks",
+    "fast: runs in `make test`, although it is in tests/playbooks",
+    "prepared: the fixture `cluster` of this file is already built",
     "root(reason): needs root, and is skipped without it",
     "postgres: needs PostgreSQL; set for every test that uses the fixture `postgres`",
     "live: needs OpenBao or Vault; set for every test in tests/live",
@@ -25,6 +29,7 @@ MARKERS = (
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    gc.set_threshold(100_000)  # Collecting the tests creates many objects, and little garbage.
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)
 
@@ -34,5 +39,7 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker("postgres")
     if LIVE in item.path.parents:
         item.add_marker("live")
+    if PLAYBOOKS in item.path.parents and not item.get_closest_marker("fast"):
+        item.add_marker("slow")
     if root := item.get_closest_marker("root"):
         item.add_marker(pytest.mark.skipif(os.geteuid() != 0, reason=root.kwargs["reason"]))

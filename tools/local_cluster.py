@@ -21,6 +21,7 @@ import yaml
 
 from tools.checkout import ROOT, collections_path
 
+SUPERVISOR = ROOT / "roles" / "holdfast_node" / "files" / "supervise.py"
 RELEASED_PORTS = 26000  # The stored clusters of `make test-released` listen in this range.
 RESERVATIONS: list[socket.socket] = []  # Held until this process ends; see free_base.
 RECAP = re.compile(r"^(\S+)\s+: ok=(\d+)\s+changed=(\d+)\s+unreachable=(\d+)\s+failed=(\d+)", re.MULTILINE)
@@ -139,6 +140,15 @@ class LocalCluster:
     def stop(self, name: str) -> None:
         """Stop a server and its supervisor, or raise PlayFailed."""
         stop(self.state / "cluster", name)
+
+    def stop_all(self) -> None:
+        """Stop all servers and leave their files. This is much faster than `clean`."""
+        command = [sys.executable, "-I", str(SUPERVISOR), "stop", "--run"]
+        directories = [lock.parent for lock in self.state.glob("cluster/run/**/supervisor.lock")]
+        stops = [subprocess.Popen([*command, str(directory)], stdout=subprocess.DEVNULL) for directory in directories]
+        statuses = [process.wait() for process in stops]
+        if any(statuses):
+            raise PlayFailed(f"a server below {self.state} does not stop")
 
     def clean(self) -> Recap:
         """Stop all servers and remove their files."""

@@ -27,7 +27,7 @@ def blocks(page: str, language: str, heading: str = "") -> list[str]:
 
 @contextlib.contextmanager
 def production(program: str, archive: str, place: pathlib.Path) -> t.Iterator[LocalCluster]:
-    """Provide a local cluster of three servers that is not built yet, and remove it afterwards.
+    """Provide a local cluster of three servers that is not built yet, and stop it afterwards.
 
     Its names are those of the manual: the inventory is production.yml in `state`, and the hosts are vault1 to vault3.
     """
@@ -39,8 +39,7 @@ def production(program: str, archive: str, place: pathlib.Path) -> t.Iterator[Lo
     try:
         yield cluster
     finally:
-        cluster.archive = ""
-        cluster.play("clean", "-e", "holdfast_clean=production")
+        cluster.stop_all()
 
 
 def set_variables(cluster: LocalCluster, variables: str, host: str = "") -> None:

@@ -7,6 +7,7 @@ import typing as t
 
 import pytest
 from framework import ROOT
+from framework.prepared import PreparedCluster
 
 from tools.local_cluster import LocalCluster, build_archive
 
@@ -17,19 +18,25 @@ def archive() -> str:
     return build_archive(ROOT / ".state" / "cache")
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterator[LocalCluster]:
-    """Provide a cluster that is not built yet. Stop and remove it after the tests."""
-    found = LocalCluster(tmp_path_factory.mktemp("cluster"), archive)
-    yield found
-    if (found.state / "cluster").exists():
-        found.clean()
+@pytest.fixture(scope="session")
+def prepared(tmp_path_factory: pytest.TempPathFactory, archive: str) -> PreparedCluster:
+    return PreparedCluster(tmp_path_factory.mktemp("prepared"), archive)
 
 
 @pytest.fixture(scope="module")
-def filled(cluster: LocalCluster) -> None:
-    """Build the cluster and store "kept" at `kv/a`."""
-    cluster.play("build")
-    session, base = cluster.session(), cluster.url("n1")
-    session.post(f"{base}/v1/sys/mounts/kv", json={"type": "kv"}, timeout=20).raise_for_status()
-    session.post(f"{base}/v1/kv/a", json={"v": "kept"}, timeout=20).raise_for_status()
+def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterator[LocalCluster]:
+    """Provide a cluster that is not built yet, or the prepared one if the file has the marker `prepared`."""
+    if request.node.get_closest_marker("prepared"):
+        with request.getfixturevalue("prepared").running() as running:
+            yield running
+        return
+    unbuilt = LocalCluster(tmp_path_factory.mktemp("cluster"), archive)
+    yield unbuilt
+    unbuilt.stop_all()
+
+
+@pytest.fixture
+def built_cluster(prepared: PreparedCluster) -> t.Iterator[LocalCluster]:
+    """Provide the prepared cluster to a single test."""
+    with prepared.running() as running:
+        yield running

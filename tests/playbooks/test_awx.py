@@ -24,8 +24,6 @@ from tools.checkout import collections_path
 from tools.local_cluster import LocalCluster
 from tools.release import checks
 
-pytestmark = pytest.mark.slow
-
 IMAGE = ROOT / "awx" / "execution-environment.yml"
 SURVEYS = ROOT / "awx" / "surveys"
 TYPES = {"text", "textarea", "password", "multiplechoice", "multiselect", "integer", "float"}

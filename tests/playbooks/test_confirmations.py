@@ -10,8 +10,6 @@ import pytest
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
 
-pytestmark = pytest.mark.slow
-
 REFUSED = {"clean": "would be lost; to confirm", "decommission": "would be gone for good", "restore": "This is the cluster"}
 
 

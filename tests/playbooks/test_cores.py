@@ -11,8 +11,6 @@ import pytest
 from tools.local_cluster import LocalCluster
 from tools.release import checks
 
-pytestmark = pytest.mark.slow
-
 NEEDS = ("requests", "cryptography")
 
 

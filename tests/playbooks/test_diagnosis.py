@@ -25,7 +25,6 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from tools.live_server import release
 from tools.local_cluster import LocalCluster
 
-pytestmark = pytest.mark.slow
 gate = pytest.mark.gate
 SMALL_DISK = "256m"
 
@@ -45,8 +44,7 @@ def victim(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
         found.api("POST", "kv/a", {"v": "kept"})
         yield found
     finally:
-        cluster.archive = ""
-        cluster.clean()
+        cluster.stop_all()
 
 
 @pytest.fixture(autouse=True)

@@ -33,7 +33,7 @@ from tools import live_server
 from tools.local_cluster import LocalCluster, build_archive
 from tools.local_database import PASSWORD, Postgres, programs
 
-pytestmark = [pytest.mark.slow, needs_bwrap, needs_rclone]
+pytestmark = [needs_bwrap, needs_rclone]
 gate = pytest.mark.gate
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]
 WITH_STATIC_SEAL = PRODUCTS[:1] if IS_VAULT else PRODUCTS

@@ -14,7 +14,7 @@ import pytest
 
 from tools.local_cluster import LocalCluster
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cluster")]
+pytestmark = [pytest.mark.usefixtures("cluster")]
 
 
 def tree(directory: pathlib.Path) -> set[str]:

@@ -34,7 +34,6 @@ def shell(server: SingleServer, commands: str, fails: bool = False) -> str:
     return done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_the_pages_on_pki_and_transit(server: SingleServer) -> None:
     assert "www.pem: OK" in shell(server, "".join(blocks("pki", "console")))
     verify = "openssl verify -crl_check -CRLfile crl.pem -CAfile root.pem -untrusted servers.pem www.pem"

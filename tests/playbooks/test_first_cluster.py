@@ -17,6 +17,7 @@ from framework import ROOT
 
 from tools.local_cluster import LocalCluster
 
+pytestmark = pytest.mark.fast
 PAGE = (ROOT / "docs" / "first-cluster.md").read_text()
 
 

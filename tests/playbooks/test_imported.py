@@ -12,12 +12,9 @@ import subprocess
 import sys
 
 import pytest
+from framework import ROOT
 
 from tools.release import artefact
-
-pytestmark = pytest.mark.slow
-
-from framework import ROOT
 
 PLAYBOOKS = sorted(path.stem for path in (ROOT / "playbooks").glob("*.yml"))
 WEB_PLAY = {"hosts": "web", "gather_facts": False, "tags": "web", "tasks": [{"debug": {"msg": "the web play ran"}}]}
@@ -74,7 +71,7 @@ class Repository:
 @pytest.fixture(scope="module")
 def installation(tmp_path_factory):
     directory = tmp_path_factory.mktemp("installation")
-    package = artefact.build(ROOT, directory, wheels=False)
+    package = artefact.build(ROOT, directory, wheels=False, names=artefact.names_for_tests())
     Repository(directory, directory / "collections", "").shell(f"ansible-galaxy collection install --offline {package.name}")
     return directory / "collections"
 

@@ -16,10 +16,9 @@ import typing as t
 import pytest
 from framework import ROOT
 
+from tools import checkout
 from tools.local_cluster import LocalCluster
-from tools.release.artefact import known
-
-pytestmark = pytest.mark.slow
+from tools.release.artefact import names_for_tests
 
 PROGRAMS = pathlib.Path(sys.executable).parent
 README = (ROOT / "README.md").read_text()
@@ -41,9 +40,7 @@ def run(place: pathlib.Path, *command: object, **variables: str) -> str:
 def repository(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     """Return a git repository with the checkout's tracked files, including uncommitted edits."""
     place = tmp_path_factory.mktemp("repository")
-    for name in known(ROOT):
-        (place / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, place / name)
+    checkout.copy(names_for_tests(), place)
     identity = ("-c", "user.name=Test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false")
     for command in (["init", "--quiet"], ["add", "--all"], [*identity, "commit", "--quiet", "-m", "Test"]):
         run(place, "git", *command)

@@ -14,7 +14,7 @@ from framework.single_server import PROGRAMS
 
 from tools.checkout import collections_path
 
-pytestmark = [pytest.mark.slow, needs_bwrap]
+pytestmark = [needs_bwrap]
 
 
 def launch(place: pathlib.Path, number: int, *arguments: object, **variables: object) -> subprocess.Popen[str]:

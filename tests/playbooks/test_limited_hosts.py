@@ -27,7 +27,6 @@ def python() -> str:
     return live_server.oldest_python() or pytest.skip("there is no micromamba or conda to install Python 3.8")
 
 
-@pytest.mark.slow
 def test_every_module_for_hosts_loads_on_the_oldest_python(python: str, tmp_path: pathlib.Path) -> None:
     (tmp_path / "ansible").symlink_to(pathlib.Path(sysconfig.get_path("purelib"), "ansible"))
     names = {path.stem for path in (ROOT / "plugins" / "modules").glob("*.py")} - {"config_export"}  # It runs on the controller.

@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive as packed
 from tools.local_cluster import LocalCluster
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.prepared
 
 OPENBAO = ROOT / "tests" / "unit" / "plugins" / "fixtures" / "openbao-2.6.2.snap"
 
@@ -30,15 +30,8 @@ def said(cluster: LocalCluster, playbook: str, *arguments: str) -> str:
     return " ".join(cluster.play(playbook, *arguments, fails=True).output.split())
 
 
-@pytest.fixture(scope="module", autouse=True)
-def built(cluster: LocalCluster) -> None:
-    cluster.play("build")
-    store(cluster, "kept")
-
-
 def store(cluster: LocalCluster, value: str) -> None:
     session, base = cluster.session(), cluster.url("n1")
-    session.post(f"{base}/v1/sys/mounts/kv", json={"type": "kv"}, timeout=20)
     session.post(f"{base}/v1/kv/a", json={"v": value}, timeout=20).raise_for_status()
 
 

@@ -13,13 +13,12 @@ from framework import ROOT
 from framework.manual import run_commands
 from framework.processes import ServerProcess
 from framework.products import LIVE_GATE
-from framework.single_server import HOLDFAST
+from framework.single_server import HOLDFAST, Api
 
 from tools.local_cluster import LocalCluster
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.fast
 @pytest.mark.parametrize("program", [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE])
 def test_the_play_builds_a_cluster_and_saves_a_snapshot(
     program: str,
@@ -39,8 +38,7 @@ def test_the_play_builds_a_cluster_and_saves_a_snapshot(
 
     assert "changed=3 " in run_commands(controller, "ansible-playbook play.yml")
 
-    leader = servers[0]
-    leader.token = json.loads((tmp_path / "init.json").read_text())["root_token"]
+    leader = Api(servers[0].url, json.loads((tmp_path / "init.json").read_text())["root_token"])
     members = leader.request("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]
     assert {member["node_id"] for member in members if member["voter"]} == {"n1", "n2"}
     with tarfile.open(tmp_path / "vault.snap") as snapshot:

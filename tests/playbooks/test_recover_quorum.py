@@ -11,6 +11,7 @@ import typing as t
 import pytest
 from framework import quorum_loss
 from framework.interruptions import killed_at
+from framework.prepared import fill
 from framework.quorum_loss import CONFIRMED, copies, destroy, write
 
 from tools.local_cluster import LocalCluster, free_base
@@ -20,16 +21,13 @@ from tools.local_cluster import LocalCluster, free_base
 def cluster(tmp_path: pathlib.Path, archive: str) -> t.Iterator[LocalCluster]:
     found = LocalCluster(tmp_path, archive)
     yield found
-    found.inventory = None
-    found.clean()
+    found.stop_all()
 
 
-def built(cluster: LocalCluster) -> None:
-    """Build three servers, and store `kv/a` on n1 and n2."""
-    cluster.play("build")
-    write(cluster, "n1", "sys/mounts/kv", {"type": "kv"})
+def stop_n3(cluster: LocalCluster) -> None:
+    """Stop n3, and then store `kv/late` on n1 and n2."""
     cluster.stop("n3")
-    write(cluster, "n1", "kv/a", {"v": "kept"})
+    write(cluster, "n1", "kv/late", {"v": "kept"})
 
 
 def refusal(cluster: LocalCluster, *arguments: str) -> str:
@@ -40,11 +38,12 @@ def refusal(cluster: LocalCluster, *arguments: str) -> str:
 
 def check_whole(cluster: LocalCluster) -> None:
     assert cluster.members() == {"n1": True, "n2": True, "n3": True}
-    assert cluster.get("kv/a", "n3")["data"] == {"v": "kept"}
+    assert cluster.get("kv/late", "n3")["data"] == {"v": "kept"}
 
 
-def test_a_wiped_server_and_a_bare_host_join_the_survivor(cluster: LocalCluster) -> None:
-    built(cluster)
+def test_a_wiped_server_and_a_bare_host_join_the_survivor(built_cluster: LocalCluster) -> None:
+    cluster = built_cluster
+    stop_n3(cluster)
     destroy(cluster, "n1")
     for folder in ("etc", "lib", "run", "log"):
         shutil.rmtree(cluster.state / "cluster" / folder / "n3")
@@ -55,7 +54,6 @@ def test_a_wiped_server_and_a_bare_host_join_the_survivor(cluster: LocalCluster)
     assert list(cluster.state.glob("cluster-snapshots/*.snap"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "steps",
     [
@@ -74,7 +72,9 @@ def test_a_recovery_that_is_killed_keeps_the_longer_log(cluster: LocalCluster, s
 @pytest.mark.gate
 def test_refusals_and_a_recovery_at_new_addresses(cluster: LocalCluster) -> None:
     cluster.variables["holdfast_seal"] = {"static": {}}
-    built(cluster)
+    cluster.play("build")
+    fill(cluster)
+    stop_n3(cluster)
     assert "is its leader" in refusal(cluster, "-e", "holdfast_recover_despite_quorum=true")
     for name in ("n1", "n2"):
         cluster.stop(name)
@@ -86,8 +86,9 @@ def test_refusals_and_a_recovery_at_new_addresses(cluster: LocalCluster) -> None
 
 
 @pytest.mark.gate
-def test_key_holders_finish_a_recovery(cluster: LocalCluster) -> None:
-    built(cluster)
+def test_key_holders_finish_a_recovery(built_cluster: LocalCluster) -> None:
+    cluster = built_cluster
+    stop_n3(cluster)
     destroy(cluster, "n1")
     shutil.rmtree(quorum_loss.data_of(cluster, "n3"))
     quorum_loss.wait_for_no_leader(cluster, "n2")

@@ -15,7 +15,7 @@ from framework.single_server import HOLDFAST, Api, SingleServer, kms_seal
 from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
 
-pytestmark = [pytest.mark.slow, needs_bwrap, needs_rclone]
+pytestmark = [needs_bwrap, needs_rclone]
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]
 POLICY = 'path "one/*" { capabilities = ["read"] }'
 

@@ -11,7 +11,6 @@ import pytest
 
 from tools.local_cluster import LocalCluster
 
-pytestmark = pytest.mark.slow
 ROTATE = ("-e", "holdfast_rotate_seal_key=true")
 
 

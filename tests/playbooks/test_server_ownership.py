@@ -12,12 +12,9 @@ import threading
 import typing as t
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-import pytest
 from framework import ROOT
 
 from tools.local_cluster import LocalCluster
-
-pytestmark = pytest.mark.slow
 
 
 @contextlib.contextmanager
@@ -61,9 +58,9 @@ def test_nothing_is_installed_beside_a_running_vault(cluster: LocalCluster, tmp_
     assert not any((cluster.state / "cluster" / name).exists() for name in ("opt", "etc", "lib", "pki"))
 
 
-@pytest.mark.usefixtures("filled")
-def test_host_names_may_differ_from_node_ids(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+def test_host_names_may_differ_from_node_ids(built_cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     """A server must not be removed just because no inventory host has its node ID as a name."""
+    cluster = built_cluster
     text = (ROOT / "inventories/local.yml").read_text()
     for number in (1, 2, 3):
         text = text.replace(f"n{number}: {{", f"vault{number}: {{holdfast_node_instance: n{number}, ")

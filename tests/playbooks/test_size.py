@@ -6,10 +6,9 @@ from __future__ import annotations
 import pytest
 import requests
 from framework.interruptions import killed_at
+from framework.prepared import fill
 
 from tools.local_cluster import LocalCluster
-
-pytestmark = pytest.mark.slow
 
 POINTS: list[tuple[str, str]] = [
     ("Manage the CA and the certificates", "changed: [n"),
@@ -23,6 +22,13 @@ POINTS: list[tuple[str, str]] = [
 
 def fetch(cluster: LocalCluster, server: str) -> str:
     return str(cluster.get("kv/a", server)["data"]["v"])
+
+
+@pytest.fixture(scope="module")
+def filled(cluster: LocalCluster) -> None:
+    if not cluster.shares_file.exists():  # The first test was not selected.
+        cluster.play("build")
+    fill(cluster)
 
 
 @pytest.mark.promise("an interrupted run resumes")

@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup import recor
 from tools import live_server
 from tools.local_cluster import LocalCluster, free_base
 
-pytestmark = [pytest.mark.slow, needs_rclone]
+pytestmark = [needs_rclone]
 
 
 def play(stored: ScheduledJob, playbook: str, *arguments: str, fails: bool = False, **variables: t.Any) -> str:

@@ -14,7 +14,7 @@ from framework.waiting import until
 
 from tools.local_cluster import LocalCluster
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("filled")]
+pytestmark = pytest.mark.prepared
 
 NAMES = ("n1", "n2", "n3")
 

@@ -15,6 +15,7 @@ from framework.single_server import SingleServer
 from framework.waiting import until
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program", PRODUCTS)
 def test_each_command_has_the_result_in_its_comment(program: str, tmp_path: pathlib.Path) -> None:
     enable, *lines = "".join(blocks("kv", "console")).splitlines()

@@ -1,21 +1,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A runner for the server's unit tests on every other supported Python version that is installed.
+"""`python -m tools.ci.pythons [VERSION…]` runs the README's two commands on other Pythons, by default on the newest.
 
-Run it with `python -m tools.ci.pythons`. Each version gets a venv in .state/pythons/, which is recreated when node/pyproject.toml
-changes. Missing versions are reported and skipped.
+They run in a copy without .git, in a path with a space. A missing Python is installed from conda-forge.
 """
 
 from __future__ import annotations
 
-import hashlib
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-NODE = ROOT / "node"
+from tools import checkout, live_server
+from tools.local_cluster import free_base
+
 VERSIONS = ("3.11", "3.12", "3.13", "3.14")
 
 
@@ -31,43 +31,43 @@ def interpreter(version: str) -> str:
     return found if runs else ""
 
 
-def venv(version: str, python: str) -> pathlib.Path:
-    """Return the interpreter of a venv with the server and its test dependencies. Create the venv if necessary."""
-    place = ROOT / ".state" / "pythons" / version
-    mark, inside = place / "made-of", place / "bin" / "python"
-    made_of = hashlib.sha256((NODE / "pyproject.toml").read_bytes()).hexdigest()
-    if not mark.exists() or mark.read_text() != made_of:
-        shutil.rmtree(place, ignore_errors=True)
-        subprocess.run([python, "-m", "venv", str(place)], check=True)
-        command = [str(inside), "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-e", f"{NODE}[dev]"]
-        subprocess.run(command, check=True)
-        mark.write_text(made_of)
-    return inside
+def installed(version: str) -> str:
+    """Return the path of an interpreter of this version. Install it if necessary, or raise OSError."""
+    place = live_server.PLACE.with_name(f"python-{version}")
+    return interpreter(version) or live_server.from_conda_forge(place, f"python{version}", f"python={version}")
 
 
-def main() -> int:
-    """Return 0 if the tests passed on every installed Python version."""
+def passes(python: str) -> bool:
+    """Return whether `make cluster`, `make clean` and `make test` succeed with this interpreter."""
+    own_settings = ("MAKE", "MFLAGS", "HOLDFAST_", "PYTHONPATH")
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(own_settings)}
+    environment["HOLDFAST_BASE_PORT"] = str(free_base())
+    with tempfile.TemporaryDirectory(prefix="holdfast source ") as directory:
+        checkout.copy(checkout.files(), pathlib.Path(directory))
+        statuses = [
+            subprocess.run(["make", target, f"PYTHON={python}"], cwd=directory, env=environment, check=False).returncode
+            for target in ("cluster", "clean", "test")
+        ]
+    return not any(statuses)
+
+
+def main(versions: list[str]) -> int:
+    """Return 0 if the commands passed on each version that is available."""
+    if unknown := [version for version in versions if version not in VERSIONS]:
+        sys.exit(f"Python {unknown[0]} is not supported. Name some of {', '.join(VERSIONS)}")
     failed = []
-    for version in VERSIONS:
-        if version == f"{sys.version_info.major}.{sys.version_info.minor}":
-            continue  # The main test run already covers this version.
-        python = interpreter(version)
-        if not python:
-            print(f"python{version}: skipped, it is not on this machine", flush=True)
-            continue
-        print(f"python{version}: unit tests of the node", flush=True)
+    for version in versions or VERSIONS[-1:]:
         try:
-            command = [str(venv(version, python)), "-m", "pytest", "-q", *(sys.argv[1:] or ["tests/unit"])]
-        except subprocess.CalledProcessError as exc:
-            print(f"python{version}: its venv could not be made: {' '.join(map(str, exc.cmd))} ended with {exc.returncode}", flush=True)
-            failed.append(version)
+            python = installed(version)
+        except OSError as error:
+            print(f"python{version}: skipped, {error}", flush=True)
             continue
-        if subprocess.run(command, cwd=NODE, check=False).returncode:
+        if not passes(python):
             failed.append(version)
     if failed:
-        print(f"the node's unit tests failed on Python {', '.join(failed)}", file=sys.stderr)
+        print(f"The README's commands failed on Python {', '.join(failed)}", file=sys.stderr)
     return 1 if failed else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))

@@ -15,8 +15,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import typing as t
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from tools import checkout
+from tools.checkout import ROOT
+
 WHEELS = "roles/holdfast_node/files/*.whl"
 
 
@@ -28,22 +31,27 @@ def known(root: pathlib.Path, *options: str) -> list[str]:
     return [name for name in done.stdout.split("\0") if (root / name).is_file()]
 
 
-def build(root: pathlib.Path, place: pathlib.Path, wheels: bool = True) -> pathlib.Path:
+def names_for_tests() -> list[str]:
+    """Return the tracked files of a clone, or the files of a source archive."""
+    return known(ROOT) if checkout.is_clone() else checkout.files()
+
+
+def build(root: pathlib.Path, place: pathlib.Path, wheels: bool = True, names: t.Sequence[str] = ()) -> pathlib.Path:
     """Build the artefact in `place` and return its path, or raise CalledProcessError.
 
-    Include the wheels from `make dist` if `wheels` is set.
+    Include the wheels from `make dist` if `wheels` is set. Tests pass `names`, because they also run without .git.
     """
     program = shutil.which("ansible-galaxy", path=f"{pathlib.Path(sys.executable).parent}:{os.environ.get('PATH', '')}")
     if not program:
         sys.exit("ansible-galaxy is missing: pip install ansible-core")
-    if others := known(root, "--others", "--exclude-standard"):
+    if not names and (others := known(root, "--others", "--exclude-standard")):
         places = sorted({name.partition("/")[0] + "/" * ("/" in name) for name in others})
         print(f"not packed, since git does not know them: {', '.join(places)}", file=sys.stderr)
     with tempfile.TemporaryDirectory() as work:
         copy = pathlib.Path(work, "collection")
-        for name in (*known(root), *(str(path.relative_to(root)) for path in root.glob(WHEELS) if wheels)):
-            (copy / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(root / name, copy / name)
+        checkout.copy(names or known(root), copy, root)
+        if wheels:
+            checkout.copy([str(path.relative_to(root)) for path in root.glob(WHEELS)], copy, root)
         made = pathlib.Path(work, "made")
         subprocess.run([program, "collection", "build", "--output-path", str(made), str(copy)], check=True, stdout=subprocess.DEVNULL)
         (artefact,) = made.iterdir()

@@ -20,10 +20,12 @@ import typing as t
 import yaml
 
 from tools import live_server
+from tools.checkout import copy, files
 from tools.ci.pythons import interpreter
 from tools.generate import site_pages as site
 from tools.local_cluster import build_archive
 from tools.release.artefact import build as build_artefact
+from tools.release.artefact import names_for_tests
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PLACE = ROOT / ".state" / "gates"
@@ -88,7 +90,7 @@ def minor(requirement: str) -> str:
 
 def artefact() -> pathlib.Path:
     """Build the Galaxy artefact from the current checkout and return its path."""
-    return build_artefact(ROOT, PLACE)
+    return build_artefact(ROOT, PLACE, names=names_for_tests())
 
 
 def prepare(tree: pathlib.Path) -> None:
@@ -128,12 +130,7 @@ def checkout(place: str = "checkout") -> pathlib.Path:
     """
     tree = PLACE / place / "ansible_collections" / "holdfast" / "raft"
     shutil.rmtree(PLACE / place, ignore_errors=True)
-    names = subprocess.run(
-        ["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=True
-    )
-    for name in names.stdout.splitlines():
-        (tree / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, tree / name)
+    copy(files(), tree)
     prepare(tree)
     return tree
 

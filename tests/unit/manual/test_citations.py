@@ -5,19 +5,16 @@ from __future__ import annotations
 
 import pathlib
 import re
-import subprocess
 
-import pytest
 from framework import ROOT
+
+from tools import checkout
 
 CITED = re.compile(r"(?<![\w./-])((?:[\w-]+/)*[\w.-]+\.md)\b(?:: ([^;()\n]+?)(?=[;)\n]))?")
 
 
 def sources() -> list[pathlib.Path]:
-    listed = subprocess.run(["git", "ls-files", "*.py", "node/.importlinter"], cwd=ROOT, capture_output=True, text=True, check=False)
-    if listed.returncode or not listed.stdout:
-        pytest.skip("this is no checkout, so there is no list of its files")
-    return [ROOT / name for name in listed.stdout.split("\n") if name]
+    return [ROOT / name for name in checkout.files("*.py", "node/.importlinter")]
 
 
 def test_every_cited_page_and_part_exists() -> None:

@@ -10,6 +10,7 @@ import re
 import subprocess
 import sys
 
+import pytest
 import yaml
 from framework import COLLECTIONS, ROOT
 
@@ -35,6 +36,7 @@ def ansible_playbook(home: pathlib.Path, *arguments: object) -> str:
     return " ".join((done.stdout + done.stderr).split())
 
 
+@pytest.mark.slow
 def test_each_deprecated_plugin_works_and_warns(tmp_path: pathlib.Path) -> None:
     assert {*CONDITIONS, "raft_certificate"} == DEPRECATED
     certificate = {"usage": "ca", "path": str(tmp_path / "ca.pem"), "privatekey_path": str(tmp_path / "ca.key"), "common_name": "test"}
@@ -46,6 +48,7 @@ def test_each_deprecated_plugin_works_and_warns(tmp_path: pathlib.Path) -> None:
     assert {name for text in warnings for name in re.findall(r'(\w+)"? has been deprecated', text)} == DEPRECATED
 
 
+@pytest.mark.slow
 def test_no_playbook_warns_when_it_is_loaded(tmp_path: pathlib.Path) -> None:
     playbooks = sorted((ROOT / "playbooks").glob("*.yml"))
     output = ansible_playbook(tmp_path, "--syntax-check", "-i", ROOT / "inventories" / "example.yml", *playbooks)

@@ -11,8 +11,9 @@ import tarfile
 import pytest
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.tests.unit.conftest import program
+from tools.release.artefact import build, names_for_tests
 
+pytestmark = pytest.mark.slow
 LINK = re.compile(r"\]\((?!https?://|#)([^)#]+)")
 BELONGS = {
     "plugins",
@@ -32,7 +33,7 @@ BELONGS = {
 
 @pytest.fixture(scope="module")
 def packed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, bytes]:
-    return content(program("tools", "release/artefact.py").build(ROOT, tmp_path_factory.mktemp("artefact")))
+    return content(build(ROOT, tmp_path_factory.mktemp("artefact"), names=names_for_tests()))
 
 
 def content(artefact: pathlib.Path) -> dict[str, bytes]:
@@ -53,7 +54,7 @@ def test_untracked_files_are_not_packed(tmp_path: pathlib.Path, capsys: pytest.C
     (tmp_path / ".gitignore").write_text("*.whl\n")
     for command in (["init", "--quiet"], ["add", "galaxy.yml", "README.md", "plugins"]):
         subprocess.run(["git", *command], cwd=tmp_path, check=True)
-    packed = content(program("tools", "release/artefact.py").build(tmp_path, tmp_path / "dist"))
+    packed = content(build(tmp_path, tmp_path / "dist"))
     assert {name for name in packed if name not in ("MANIFEST.json", "FILES.json")} == {"README.md", "plugins/modules/a.py", wheel}
     assert "production.yml" in capsys.readouterr().err
 
@@ -82,5 +83,5 @@ def test_nothing_is_packed_that_only_a_checkout_can_use(packed: dict[str, bytes]
 
 
 def test_the_server_source_is_packed_without_its_tests(packed: dict[str, bytes]) -> None:
-    source = program("tools", "release/artefact.py").known(ROOT, "node/src", "node/pyproject.toml")
+    source = [name for name in names_for_tests() if name.startswith(("node/src/", "node/pyproject.toml"))]
     assert {name for name in packed if name.startswith("node/")} == set(source)

@@ -30,6 +30,7 @@ def play(name: str, *arguments: str, home: pathlib.Path) -> tuple[int, str]:
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PLAYBOOKS)
 def test_an_empty_group_is_an_error(name: str, tmp_path: pathlib.Path) -> None:
     """A misspelt group name takes the same code path."""
@@ -41,6 +42,7 @@ def test_an_empty_group_is_an_error(name: str, tmp_path: pathlib.Path) -> None:
     assert "Traceback" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "text"),
     [
@@ -59,6 +61,7 @@ def test_arguments_that_select_no_host_are_an_error(arguments: tuple[str, ...], 
     assert text in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", ["n1", "servers", "all:!m1", "n1,m1"])
 def test_a_limit_that_selects_one_host_is_accepted(limit: str, tmp_path: pathlib.Path) -> None:
     (tmp_path / "hosts.yml").write_text(INVENTORY % "n1:")
