@@ -69,12 +69,6 @@ def serving(node: Any, context: ssl.SSLContext | None = None) -> Server:
     return Server(answer, context)
 
 
-async def eventually(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(5):
-        while not condition():
-            await asyncio.sleep(0.01)
-
-
 class Candidate:
     """A joining server that performs the two join phases by hand, using the unseal keys of `cluster`."""
 

@@ -11,8 +11,9 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.chromium import press, screenshot
 from tests.browser.servers import cluster_with_ui, sign_in, token_with
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
 from tests.integration.sharing import Group
+from tests.polling import wait_for
 from tests.postgres import Postgres
 
 pytestmark = pytest.mark.slow

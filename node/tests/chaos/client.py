@@ -19,6 +19,7 @@ import urllib3
 from tests.integration.harness import Answer, LocalCluster, Server
 from tests.linearizability import Operation, dump
 from tests.linearizability.operations import CAS, DELETE, READ, WRITE
+from tests.polling import wait_for
 
 Enter = Callable[[], AbstractContextManager[None]]
 TIMEOUT = 3.0  # seconds; then the outcome is unknown
@@ -261,16 +262,15 @@ class Load:
 
     def progress(self, count: int = 20, timeout: float = 40.0) -> None:
         """Wait until this many more writes are acknowledged: the cluster serves."""
-        before, deadline = self.history.done, time.monotonic() + timeout
-        while self.history.done < before + count:
+        goal = self.history.done + count
+
+        def acknowledged() -> bool:
             for client in self._clients:
                 if client.error is not None:
                     raise client.error
-            if time.monotonic() >= deadline:
-                raise AssertionError(
-                    f"only {self.history.done - before} of {count} writes were acknowledged in {timeout} s"
-                )
-            time.sleep(0.02)
+            return self.history.done >= goal
+
+        wait_for(acknowledged, f"{count} more writes are acknowledged", timeout)
 
     def read_everything(self) -> None:
         """Read every key through every server, and add the reads to the history."""

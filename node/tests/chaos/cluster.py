@@ -21,7 +21,8 @@ from cryptography.x509.oid import NameOID
 from tests.chaos.client import MOUNTS, Load
 from tests.chaos.judge import TOTALS
 from tests.chaos.shim import Shim
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
+from tests.polling import wait_for
 
 
 def certificate(folder: Path, addresses: list[str]) -> tuple[Path, Path]:

@@ -10,9 +10,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.chaos.client import LEDGER, TIMEOUT, Connection, History, Load, keep
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
 from tests.integration.test_faults import state_on_disk
 from tests.linearizability import Model, Register, Versioned, check
+from tests.polling import wait_for
 
 
 @dataclass(slots=True)

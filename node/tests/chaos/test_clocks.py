@@ -12,7 +12,7 @@ import pytest
 from tests.chaos.client import Load
 from tests.chaos.cluster import FaultCluster, another_leads, kill, restart, sleep_and_answer, term
 from tests.chaos.judge import TOTALS, settle
-from tests.integration.harness import wait_for
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

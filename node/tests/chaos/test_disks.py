@@ -20,8 +20,9 @@ from tests.chaos.client import Load
 from tests.chaos.cluster import FaultCluster, kill, restart
 from tests.chaos.judge import TOTALS, lead, settle
 from tests.chaos.shim import ALLOCATE, FOREVER, SYNC, WRITE
-from tests.integration.harness import Server, wait_for
+from tests.integration.harness import Server
 from tests.integration.test_faults import ballast, small_disk
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,8 @@ from tests.chaos.client import Load
 from tests.chaos.cluster import certificate, configure, kill, mount_both, restart, sleep_and_answer
 from tests.chaos.judge import TOTALS, settle
 from tests.chaos.namespaces import FarCluster, FarServer, Network, inside, ip
-from tests.integration.harness import Server, wait_for
+from tests.integration.harness import Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.root(reason="only root can create network namespaces")
 

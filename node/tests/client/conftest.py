@@ -3,12 +3,8 @@
 
 from __future__ import annotations
 
-import os
-import re
-import signal
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,44 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.client.ways import WAYS, Cluster, Way, filled
-
-SOURCE = Path(__file__).parents[2] / "src"
-
-
-def environment(**more: str) -> dict[str, str]:
-    """Return the environment without inherited BAO_* and VAULT_* variables."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))}
-    return kept | {"PYTHONPATH": str(SOURCE)} | more
-
-
-@dataclass
-class Server:
-    """A running `holdfast server`; its output goes to `log`."""
-
-    process: subprocess.Popen[bytes]
-    log: Path
-    address: str
-    config: Path
-
-    def text(self) -> str:
-        return self.log.read_text(encoding="utf-8")
-
-    def wait_for(self, pattern: str, seconds: float = 60.0) -> re.Match[str]:
-        """Wait for `pattern` to appear in the output and return the first match."""
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            if found := re.search(pattern, self.text()):
-                return found
-            if self.process.poll() is not None and not re.search(pattern, self.text()):
-                break
-            time.sleep(0.02)
-        raise AssertionError(f"{pattern!r} never appeared; output:\n{self.text()}")
-
-    def stop(self) -> int:
-        """Send SIGTERM and return the exit status."""
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(15)
+from tests.integration.harness import Server, environment
 
 
 @dataclass
@@ -74,38 +33,17 @@ class Cli:
         )
 
 
-def start(tmp_path: Path, text: str, *arguments: str) -> Server:
-    """Start a server with the configuration `text`, or only `arguments` if that is empty, and wait for its banner."""
-    config = tmp_path / "server.hcl"
-    log = tmp_path / "server.log"
-    if text:
-        config.write_text(text, encoding="utf-8")
-        arguments = (f"-config={config}", *arguments)
-    with log.open("wb") as out:
-        process = subprocess.Popen(
-            [sys.executable, "-m", "holdfast", "server", *arguments], stdout=out, stderr=out, env=environment()
-        )
-    server = Server(process, log, "", config)
-    try:
-        found = server.wait_for(r'Listener 1: tcp \(addr: "([^"]+)", tls: "(\w+)"\)')
-    except BaseException:
-        process.kill()
-        process.wait()
-        raise
-    server.address = ("http://" if found[2] == "disabled" else "https://") + found[1]
-    return server
-
-
 @pytest.fixture
 def start_server(tmp_path: Path) -> Iterator[Callable[..., Server]]:
     """Yield `start_server(configuration text, *arguments)`, and stop its servers afterwards."""
     running: list[Server] = []
 
     def begin(text: str, *arguments: str) -> Server:
-        directory = tmp_path / f"server{len(running)}"
-        directory.mkdir()
-        running.append(start(directory, text, *arguments))
-        return running[-1]
+        name = f"server{len(running)}"
+        server = Server(tmp_path / name, name)
+        running.append(server)
+        server.start_with(text, *arguments)
+        return server
 
     yield begin
     for server in running:

@@ -13,7 +13,9 @@ from typing import Any
 import pysequoia
 import pytest
 
-from .conftest import Cli, environment
+from tests.integration.harness import environment
+
+from .conftest import Cli
 
 pytestmark = pytest.mark.slow
 

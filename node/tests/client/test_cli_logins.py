@@ -13,8 +13,9 @@ from pathlib import Path
 import pytest
 
 from tests.client.ways import SECRET, Cluster, fresh, role, user
+from tests.integration.harness import environment
 
-from .conftest import Cli, environment
+from .conftest import Cli
 
 pytestmark = pytest.mark.slow
 

@@ -5,13 +5,9 @@ from __future__ import annotations
 
 import datetime
 import json
-import os
 import signal
 import socket
 import ssl
-import subprocess
-import sys
-import time
 import urllib.request
 from collections.abc import Callable
 from pathlib import Path
@@ -22,6 +18,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import NameOID
+
+from tests.polling import wait_for
+
+from .conftest import Cli
 
 pytestmark = pytest.mark.slow
 
@@ -80,11 +80,11 @@ def test_sigterm(start_server: Callable[..., Any], tmp_path: Path) -> None:
     assert pid_file.read_text() == f"{server.process.pid}\n"
     server.process.send_signal(signal.SIGUSR1)
     server.process.send_signal(signal.SIGUSR2)
-    server.wait_for(r"most recent call first[^$]*cli/server\.py")
+    server.expect_output(r"most recent call first[^$]*cli/server\.py")
     assert server.stop() == 0
-    assert "stopped" in server.text()
+    assert "stopped" in server.output()
     assert not pid_file.exists()
-    assert "Traceback" not in server.text()
+    assert "Traceback" not in server.output()
 
 
 def test_a_request_in_flight_is_finished(start_server: Callable[..., Any]) -> None:
@@ -118,14 +118,14 @@ def test_tls_and_sighup(start_server: Callable[..., Any], tmp_path: Path) -> Non
         peer(server.address, maximum_version=ssl.TLSVersion.TLSv1_2)
     # OpenSSL keeps one certificate per key type, so it could go on serving the first
     certificate(tmp_path, "second", kind="rsa")
-    assert "reloaded" not in server.text()
+    assert "reloaded" not in server.output()
     server.config.write_text(text + 'log_level = "info"\n', encoding="utf-8")
     server.process.send_signal(signal.SIGHUP)
-    server.wait_for("reloaded")
+    server.expect_output("reloaded")
     assert peer(server.address) == ("TLSv1.3", "second")
     cert.write_text("rubbish", encoding="utf-8")
     server.process.send_signal(signal.SIGHUP)
-    server.wait_for("certificate not reloaded.*cert.pem")
+    server.expect_output("certificate not reloaded.*cert.pem")
     assert peer(server.address) == ("TLSv1.3", "second")
     assert server.stop() == 0
 
@@ -167,16 +167,14 @@ def test_sighup_reloads_settings_that_need_no_restart(start_server: Callable[...
     headers = 'custom_response_headers { "default" = { "X-Zone" = ["b"] } }'
     server.config.write_text(text('default_lease_ttl = "2h"', headers), encoding="utf-8")
     server.process.send_signal(signal.SIGHUP)
-    server.wait_for("reloaded")
+    server.expect_output("reloaded")
     found, _ = ask("sys/mounts/cubbyhole/tune", None, keys["root_token"])
     assert found["data"]["default_lease_ttl"] == 7200
     server.config.write_text(text('cluster_name = "other"', headers), encoding="utf-8")
     server.process.send_signal(signal.SIGHUP)
-    server.wait_for("changes that need a restart.*cluster_name")
-    deadline = time.monotonic() + 5
-    while ask("sys/health")[1]["X-Zone"] != "b":
-        assert time.monotonic() < deadline
-    assert "listener" not in server.text().partition("need a restart")[2]
+    server.expect_output("changes that need a restart.*cluster_name")
+    wait_for(lambda: ask("sys/health")[1]["X-Zone"] == "b", "the header is sent")
+    assert "listener" not in server.output().partition("need a restart")[2]
     assert server.stop() == 0
 
 
@@ -200,10 +198,8 @@ def test_a_new_root_token_needs_no_restart(start_server: Callable[..., Any]) -> 
     for more, status in (("", 405), ("disable_unauthed_generate_root_endpoints = false", 200), ("", 405)):
         server.config.write_text(text(more), encoding="utf-8")
         server.process.send_signal(signal.SIGHUP)
-        deadline = time.monotonic() + 20
-        while ask("sys/generate-root/attempt")[0] != status:
-            assert time.monotonic() < deadline
-    assert "need a restart" not in server.text()
+        wait_for(lambda status=status: ask("sys/generate-root/attempt")[0] == status, f"the status is {status}")
+    assert "need a restart" not in server.output()
 
 
 def test_tls12_when_configured(start_server: Callable[..., Any], tmp_path: Path) -> None:
@@ -218,21 +214,21 @@ def test_tls12_when_configured(start_server: Callable[..., Any], tmp_path: Path)
 def test_dev_server(start_server: Callable[..., Any]) -> None:
     words = ("-dev", "-dev-root-token-id=root", "-dev-no-store-token", "-exit-on-core-shutdown", "-log-format=json")
     server = start_server("", *words, "-dev-listen-address=127.0.0.1:0")
-    server.wait_for(r'\n\{"[^\n]*"unsealed"')
-    server.wait_for("Root Token: root")
+    server.expect_output(r'\n\{"[^\n]*"unsealed"')
+    server.expect_output("Root Token: root")
     request = urllib.request.Request(
         f"{server.address}/v1/secret/data/a", b'{"data":{"x":1}}', {"X-Vault-Token": "root"}
     )
     with urllib.request.urlopen(request, timeout=5) as answer:
         assert json.load(answer)["data"]["version"] == 1
-    server.wait_for(r"Web UI: http://127.0.0.1:\d+/ui/")
+    server.expect_output(r"Web UI: http://127.0.0.1:\d+/ui/")
     with urllib.request.urlopen(f"{server.address}/ui/", timeout=5) as answer:
         assert answer.headers["content-type"].startswith("text/html")
 
 
 def test_dev_server_with_tls(start_server: Callable[..., Any], cli: Any) -> None:
     server = start_server("", "-dev-tls", "-dev-listen-address=127.0.0.1:0")
-    ca_cert = server.wait_for("export BAO_CACERT='([^']+)'")[1]
+    ca_cert = server.expect_output("export BAO_CACERT='([^']+)'")[1]
     assert cli("status", BAO_ADDR=server.address, BAO_CACERT=ca_cert).returncode == 0
     assert server.stop() == 0
     assert not Path(ca_cert).parent.exists()
@@ -253,14 +249,7 @@ def test_dev_server_with_tls(start_server: Callable[..., Any], cli: Any) -> None
 def test_bad_configuration_touches_nothing(tmp_path: Path, text: str, message: str) -> None:
     config = tmp_path / "server.hcl"
     config.write_text(text.replace("DIR", str(tmp_path)), encoding="utf-8")
-    done = subprocess.run(
-        [sys.executable, "-m", "holdfast", "server", "--config", str(config)],
-        env=dict(os.environ) | {"PYTHONPATH": str(Path(__file__).parents[2] / "src")},
-        capture_output=True,
-        text=True,
-        timeout=30,
-        check=False,
-    )
+    done = Cli()("server", "--config", str(config))
     assert done.returncode == 1
     assert done.stderr.startswith("Error: ")
     assert message in done.stderr
@@ -275,14 +264,7 @@ def test_port_in_use(start_server: Callable[..., Any], tmp_path: Path) -> None:
     config = tmp_path / "second.hcl"
     text = PLAIN.replace("127.0.0.1:0", first.address.removeprefix("http://")) + f'pid_file = "{pid_file}"\n'
     config.write_text(text, encoding="utf-8")
-    done = subprocess.run(
-        [sys.executable, "-m", "holdfast", "server", "--config", str(config)],
-        env=dict(os.environ) | {"PYTHONPATH": str(Path(__file__).parents[2] / "src")},
-        capture_output=True,
-        text=True,
-        timeout=30,
-        check=False,
-    )
+    done = Cli()("server", "--config", str(config))
     assert done.returncode == 1
     assert pid_file.read_text() == f"{first.process.pid}\n"
     assert done.stderr.splitlines()[-1].startswith("Error: cannot listen on 127.0.0.1:")

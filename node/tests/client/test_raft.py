@@ -20,10 +20,11 @@ from typing import Any
 import hvac
 import pytest
 
-from tests.integration.harness import wait_for as until
+from tests.integration.harness import Server, environment
+from tests.polling import wait_for
 from tests.ports import free_ports
 
-from .conftest import Cli, Server, environment
+from .conftest import Cli
 
 pytestmark = pytest.mark.slow
 
@@ -76,16 +77,16 @@ def cluster(start_server: Callable[..., Server], tmp_path: Path) -> Cluster:
         for key in keys[:2]:
             done = cli("operator", "unseal", "-", stdin=key)
             assert done.returncode == 0, done.stderr
-        until(lambda: cli("status").returncode == 0, "the server is unsealed")
+        wait_for(lambda: cli("status").returncode == 0, "the server is unsealed")
 
     unseal(clis[0])
     joined = clis[1]("operator", "raft", "join", servers[0].address)
     assert "Joined    true" in joined.stdout, joined.stderr
     unseal(clis[1])
-    servers[2].wait_for("a cluster to join was found")
+    servers[2].expect_output("a cluster to join was found")
     unseal(clis[2])
     found = Cluster(servers, clis, keys, token)
-    until(lambda: sum(peer["voter"] for peer in found.peers(clis[0])) == 3, "three voters")
+    wait_for(lambda: sum(peer["voter"] for peer in found.peers(clis[0])) == 3, "three voters")
     return found
 
 
@@ -161,13 +162,13 @@ def test_cluster(cluster: Cluster, tmp_path: Path) -> None:
 
     # SIGTERM of the leader: exit 0, and the others go on at once
     assert cluster.servers[0].stop() == 0
-    leader = until(lambda: client.sys.read_leader_status().get("leader_address"), "a new leader")
+    leader = wait_for(lambda: client.sys.read_leader_status().get("leader_address"), "a new leader")
     assert leader != cluster.servers[0].address
     kv.create_or_update_secret("app/after", {"n": 1})
-    assert "Traceback" not in "".join(server.text() for server in cluster.servers)
+    assert "Traceback" not in "".join(server.output() for server in cluster.servers)
     for server in cluster.servers:
-        assert cluster.token not in server.text()
-        assert not any(key in server.text() for key in cluster.keys)
+        assert cluster.token not in server.output()
+        assert not any(key in server.output() for key in cluster.keys)
 
 
 def test_second_process_on_one_data_directory(start_server: Callable[..., Server], tmp_path: Path) -> None:
@@ -196,7 +197,7 @@ def test_snapshot_of_another_cluster(start_server: Callable[..., Server], tmp_pa
         keys = client.sys.initialize(secret_shares=1, secret_threshold=1)
         client.sys.submit_unseal_key(keys["keys"][0])
         client.token = keys["root_token"]
-        until(partial(is_active, client), "the server is active")
+        wait_for(partial(is_active, client), "the server is active")
         made.append((Cli(environment(BAO_ADDR=server.address, BAO_TOKEN=keys["root_token"])), client))
     (cli_a, _), (cli_b, client_b) = made
     snapshot = str(tmp_path / "a.snap")
@@ -206,7 +207,7 @@ def test_snapshot_of_another_cluster(start_server: Callable[..., Server], tmp_pa
     assert "could not verify hash file, possibly the snapshot is using a different set of unseal keys" in refused.stderr
     forced = cli_b("operator", "raft", "snapshot", "restore", "-force", snapshot)
     assert forced.returncode == 0, forced.stderr
-    until(lambda: client_b.sys.is_sealed(), "the server is sealed")
+    wait_for(lambda: client_b.sys.is_sealed(), "the server is sealed")
 
 
 def test_every_listener_has_its_cluster_address(start_server: Callable[..., Server], tmp_path: Path) -> None:

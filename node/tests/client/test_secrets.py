@@ -29,7 +29,7 @@ def call(start_server: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cap
     monkeypatch.setenv("BAO_ADDR", server.address)
     monkeypatch.setenv("BAO_TOKEN", "root")
     monkeypatch.setenv("HOME", str(tmp_path))
-    server.wait_for("Root Token")
+    server.expect_output("Root Token")
 
     def type_in(*arguments: str) -> tuple[int, str, str]:
         status = run(arguments)

@@ -22,7 +22,8 @@ import hvac
 import requests
 from requests.adapters import HTTPAdapter
 
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
+from tests.polling import wait_for
 
 T = TypeVar("T")
 

@@ -16,8 +16,9 @@ from pathlib import Path
 from typing import Any
 
 from holdfast.cluster.ca import new_request
-from tests.integration.harness import Answer, LocalCluster, Server, wait_for
+from tests.integration.harness import Answer, LocalCluster, Server
 from tests.integration.sharing import Group
+from tests.polling import wait_for
 from tests.postgres import Postgres
 
 RAFT = "sys/storage/raft/"

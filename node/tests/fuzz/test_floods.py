@@ -21,7 +21,8 @@ from tests.chaos.cluster import certificate
 from tests.fuzz.conftest import TABLE
 from tests.fuzz.flood import KINDS
 from tests.fuzz.load import Seen, Writer, clients
-from tests.integration.harness import SOURCE, LocalCluster, Server, wait_for
+from tests.integration.harness import SOURCE, LocalCluster, Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

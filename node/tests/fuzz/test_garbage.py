@@ -16,7 +16,8 @@ import pytest
 
 from tests.chaos.cluster import certificate
 from tests.fuzz.flood import KINDS
-from tests.integration.harness import SOURCE, LocalCluster, Server, wait_for
+from tests.integration.harness import SOURCE, LocalCluster, Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

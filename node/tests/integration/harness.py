@@ -5,32 +5,26 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import urllib3
 
 from holdfast.eventloop import watchdog
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 SOURCE = Path(__file__).parents[2] / "src"
 
 
-def wait_for(condition: Callable[[], Any], what: str, timeout: float = 60.0) -> Any:
-    """Poll until `condition()` is true and return its value; fail with `what` after `timeout` seconds."""
-    deadline = time.monotonic() + timeout
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() >= deadline:
-            raise AssertionError(f"timed out waiting until {what}")
-        time.sleep(0.03)
+def environment(**extra_variables: str) -> dict[str, str]:
+    """Return the environment for a server or a command, without inherited BAO_* and VAULT_* variables."""
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))}
+    return inherited | {"PYTHONPATH": f"{SOURCE}:{SOURCE.parent}"} | extra_variables
 
 
 class Answer:
@@ -113,28 +107,48 @@ class Server:
             )
         )
 
-    def launch(self) -> None:
-        """Start the process; it may end by itself."""
-        environment = {**os.environ, "PYTHONPATH": f"{SOURCE}:{SOURCE.parent}", **self.environment}
+    def launch(self, *flags: str) -> None:
+        """Start the process, with `flags` or else with its configuration file. It may end by itself."""
+        flags = flags or (f"-config={self.config}",)
         LOGS.setdefault(self.log, 0)
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                [*self.wrapper, *self.program, "server", f"-config={self.config}"],
+                [*self.wrapper, *self.program, "server", *flags],
                 stdout=log,
                 stderr=log,
-                env=environment,
+                env=environment(**self.environment),
             )
 
     def recover(self, *flags: str) -> subprocess.CompletedProcess[str]:
         """Run `operator raft recover` with this server's configuration."""
         command = [*self.program, "operator", "raft", "recover", f"-config={self.config}", *flags]
-        environment = {**os.environ, "PYTHONPATH": str(SOURCE)}
-        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=False)
+        return subprocess.run(command, env=environment(), capture_output=True, text=True, timeout=120, check=False)
 
     def start(self) -> None:
         self.launch()
         wait_for(lambda: self.get("sys/seal-status").status == 200 or self.ended(), f"{self.node_id} answers")
         assert not self.ended(), self.log.read_text()[-2000:]
+
+    def start_with(self, hcl: str, *flags: str) -> None:
+        """Start with the configuration `hcl`, or with `flags` alone, and take the address from the banner."""
+        if hcl:
+            self.config = self.folder / "server.hcl"
+            self.config.write_text(hcl, encoding="utf-8")
+            flags = (f"-config={self.config}", *flags)
+        self.launch(*flags)
+        address, tls = self.expect_output(r'Listener 1: tcp \(addr: "([^"]+)", tls: "(\w+)"\)').groups()
+        scheme = "http" if tls == "disabled" else "https"
+        self.address = f"{scheme}://{address}"
+
+    def output(self) -> str:
+        return self.log.read_text(encoding="utf-8")
+
+    def expect_output(self, pattern: str) -> re.Match[str]:
+        """Wait for `pattern` to appear in the output, and return the first match."""
+        wait_for(lambda: self.ended() or re.search(pattern, self.output()), f"{pattern!r} is in {self.log}")
+        match = re.search(pattern, self.output())
+        assert match, f"the server ended without printing {pattern!r}:\n{self.output()}"
+        return match
 
     def ended(self) -> bool:
         return self.process is None or self.process.poll() is not None

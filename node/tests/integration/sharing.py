@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from tests.integration.harness import Answer, LocalCluster, Server, wait_for
+from tests.integration.harness import Answer, LocalCluster, Server
 from tests.linearizability import Operation, Versioned, check
+from tests.polling import wait_for
 
 _NAMES = ("k0", "k1", "k2")
 

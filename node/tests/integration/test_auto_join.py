@@ -12,7 +12,8 @@ import boto3.session
 import pytest
 from moto.moto_server.threaded_moto_server import ThreadedMotoServer
 
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
+from tests.polling import wait_for
 from tests.unit.discovery.kube_api import TOKEN, Certificates, KubeApi, pod
 
 pytestmark = pytest.mark.slow

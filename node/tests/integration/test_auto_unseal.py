@@ -11,8 +11,9 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
 from tests.integration.sharing import Group, enter
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -32,8 +32,9 @@ from holdfast.consensus.transport.frames import FORWARD, HELLO, RAFT, REQUEST, F
 from holdfast.consensus.transport.hello import Hello
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Identity
-from tests.integration.harness import SOURCE, LocalCluster, wait_for
+from tests.integration.harness import SOURCE, LocalCluster
 from tests.integration.host import settings
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 pytestmark = pytest.mark.slow

@@ -19,9 +19,10 @@ from typing import Any
 import pytest
 
 from holdfast.snapshot.inspect import pieces_of, verify
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
 from tests.integration.sharing import Group, filled_by_one
 from tests.integration.test_join import certificate
+from tests.polling import wait_for
 from tests.postgres import Postgres, programs
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")]

@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import Server, wait_for
+from tests.integration.harness import Server
+from tests.polling import wait_for
 from tests.postgres import PASSWORD, Postgres
 
 pytestmark = pytest.mark.slow

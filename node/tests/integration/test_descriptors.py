@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.cluster import certificate
-from tests.integration.harness import Server, wait_for
+from tests.integration.harness import Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -24,8 +24,9 @@ from holdfast.consensus.wal import writer as wal_writer
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.state import files
 from holdfast.state.machine import State
-from tests.integration.harness import Answer, LocalCluster, Server, wait_for
+from tests.integration.harness import Answer, LocalCluster, Server
 from tests.integration.test_cluster import Writer, put, value_of
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

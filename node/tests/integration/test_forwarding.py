@@ -15,7 +15,8 @@ from pathlib import Path
 import pytest
 
 from holdfast.snapshot.archive import ArchiveReader
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -15,9 +15,10 @@ import hvac
 import psycopg
 import pytest
 
-from tests.integration.harness import Server, wait_for
+from tests.integration.harness import Server
 from tests.integration.sharing import Group, judge_pauses
 from tests.integration.test_keys import rekey
+from tests.polling import wait_for
 from tests.postgres import PASSWORD, Postgres
 
 pytestmark = pytest.mark.slow

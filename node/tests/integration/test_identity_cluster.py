@@ -11,9 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.harness import LocalCluster, wait_for
+from tests.integration.harness import LocalCluster
 from tests.integration.sharing import Group
 from tests.integration.test_keys import rekey
+from tests.polling import wait_for
 from tests.postgres import Postgres
 
 pytestmark = pytest.mark.slow

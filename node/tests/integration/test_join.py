@@ -23,7 +23,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from tests.integration.harness import SOURCE, LocalCluster, Server, wait_for
+from tests.integration.harness import SOURCE, LocalCluster, Server
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 pytestmark = pytest.mark.slow

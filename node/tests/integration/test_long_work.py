@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import LocalCluster, wait_for
+from tests.integration.harness import LocalCluster
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

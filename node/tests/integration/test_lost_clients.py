@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

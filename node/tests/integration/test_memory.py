@@ -19,7 +19,8 @@ from holdfast.seals.shamir import Shamir
 from holdfast.seals.types import UNSEAL_KEYS_KEY, open_root_key
 from holdfast.state.records import decode_entries
 from holdfast.storage.inmem import InmemStorage
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.root(reason="only root may read the memory of a server")
 

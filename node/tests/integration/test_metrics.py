@@ -18,8 +18,9 @@ import urllib3
 from prometheus_client.parser import text_string_to_metric_families
 
 from tests.certificates import issue
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
 from tests.integration.sharing import Group
+from tests.polling import wait_for
 from tests.ports import free_ports
 from tests.promtool import MONITORING, promtool, queries, rules, selectors
 

@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import Answer, LocalCluster, Server, wait_for
+from tests.integration.harness import Answer, LocalCluster, Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

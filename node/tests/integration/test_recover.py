@@ -13,11 +13,12 @@ from typing import Any
 import pytest
 
 from holdfast.consensus.raft.incarnation import TERMS
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
 from tests.integration.test_auto_unseal import configure, seal
 from tests.integration.test_cluster import Writer, put, value_of
 from tests.integration.test_keys import rekey
 from tests.integration.test_upgrade import contents
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

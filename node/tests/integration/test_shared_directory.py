@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.harness import wait_for
 from tests.integration.sharing import Group, enter, filled_by_one, judge_pauses, without_ha_storage
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -12,8 +12,9 @@ from typing import Any
 import pytest
 
 from holdfast.consensus.types import FORMAT
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server
 from tests.integration.test_cluster import Writer, value_of
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,6 @@ import queue
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -20,6 +19,7 @@ from holdfast.consensus.replica import bootstrap
 from holdfast.consensus.transport import credentials
 from holdfast.consensus.types import Configuration, Member, Role
 from tests.integration.harness import SOURCE
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 CLUSTER = "5a1f3b0c-raft-layer"
@@ -138,29 +138,27 @@ class Cluster:
 
     def leader(self, timeout: float = 30.0) -> Server:
         """Wait for a leader and return it."""
-        deadline = time.monotonic() + timeout
-        while time.monotonic() < deadline:
-            leading = []
+
+        def newest_leader() -> Server | None:
+            leaders = {}
             for server in self.servers.values():
                 if server.process is not None and server.process.poll() is None:
                     status = server.ask("status")
                     if status["leads"]:
-                        leading.append((status["term"], server))
-            if leading:
-                return max(leading, key=lambda pair: pair[0])[1]
-            time.sleep(0.01)
-        raise AssertionError("nobody leads")
+                        leaders[status["term"]] = server
+            return leaders[max(leaders)] if leaders else None
+
+        return wait_for(newest_leader, "a server leads", timeout, interval=0.01)
 
     def agree(self, timeout: float = 120.0) -> None:
         """Wait until every server has applied everything."""
-        deadline = time.monotonic() + timeout
-        while time.monotonic() < deadline:
+
+        def all_applied() -> bool:
             states = [s.ask("status") for s in self.servers.values()]
             positions = {s[name] for s in states for name in ("applied", "last")}
-            if any(s["leads"] for s in states) and len(positions) == 1:
-                return
-            time.sleep(0.05)
-        raise AssertionError("the servers do not agree")
+            return any(s["leads"] for s in states) and len(positions) == 1
+
+        wait_for(all_applied, "the servers agree", timeout)
 
     def lost(self, size: int) -> list[str]:
         """Return a message for each acknowledged write that is missing on any server."""

@@ -14,6 +14,7 @@ import pytest
 
 from holdfast.audit import file, writer
 from holdfast.audit.types import Sink
+from tests.polling import eventually
 
 
 def sink(path: Path | str, **options: str) -> Sink:
@@ -106,8 +107,11 @@ async def test_writes_to_a_hanging_target_time_out(monkeypatch: pytest.MonkeyPat
     assert "has not finished" in log.write([b"3\n"]).result()
     monkeypatch.setattr(writer, "WRITE_TIMEOUT_S", 60)
     target.free.set()
-    while await log.write([b"4\n"]):
-        await asyncio.sleep(0.01)
+
+    async def is_written() -> bool:
+        return not await log.write([b"4\n"])
+
+    await eventually(is_written)
     log.close()
     assert target.batches == [b"1\n", b"4\n"]
 

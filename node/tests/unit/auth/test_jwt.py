@@ -19,6 +19,7 @@ from holdfast.auth.jwt import pending
 from holdfast.auth.jwt import provider as provider_module
 from holdfast.remote import service
 from tests.http_stub import certificate
+from tests.polling import eventually
 from tests.providers import CLIENT, CLIENT_SECRET, FakeProvider, Key, encoded
 
 CONFIG, CI, PEOPLE = "auth/jwt/config", "auth/jwt/role/ci", "auth/jwt/role/people"
@@ -359,8 +360,11 @@ async def test_a_mount_that_is_disabled_during_a_login_leaves_no_token(node: Any
     login = asyncio.create_task(log_in(node, provider.token()))
     await provider.waiting.wait()
     disabling = asyncio.create_task(node.done("DELETE", "sys/auth/jwt"))  # It waits for the login.
-    while "jwt/" in (await node.done("GET", "sys/auth"))["data"]:
-        await asyncio.sleep(0.01)
+
+    async def is_disabled() -> bool:
+        return "jwt/" not in (await node.done("GET", "sys/auth"))["data"]
+
+    await eventually(is_disabled)
     await node.done("POST", "sys/auth/other", {"type": "jwt"})
     assert not login.done()
     provider.responding.set()

@@ -12,6 +12,7 @@ import pytest
 
 from holdfast.remote import service
 from tests.http_stub import certificate
+from tests.polling import eventually
 from tests.providers import CLIENT, FakeKubernetes, Key
 
 CONFIG, ROLE = "auth/kubernetes/config", "auth/kubernetes/role/web"
@@ -171,9 +172,7 @@ async def test_a_burst_of_logins_is_reviewed_at_once(setup: Setup, monkeypatch: 
     setup.api.responding.clear()
     token = setup.api.token()
     logins = asyncio.gather(*(setup.status(token) for _ in range(200)))
-    async with asyncio.timeout(100):
-        while len(setup.api.asked) < 200:
-            await asyncio.sleep(0.01)
+    await eventually(lambda: len(setup.api.asked) >= 200, 100)
     setup.api.responding.set()
     assert set(await logins) == {200}
 

@@ -12,7 +12,8 @@ from cryptography import x509
 
 from holdfast.api.status import seal_status
 from holdfast.cluster.ca import new_request
-from tests.http_stub import Candidate, Server, certificate, eventually, reasons, serving
+from tests.http_stub import Candidate, Server, certificate, reasons, serving
+from tests.polling import eventually
 from tests.stores import keys_of, values_of
 
 NewNode = Callable[..., Any]

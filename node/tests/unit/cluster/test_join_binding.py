@@ -15,7 +15,8 @@ import pytest
 
 from holdfast.cluster.ca import ClusterCa, new_request
 from holdfast.eventloop import clock
-from tests.http_stub import CHALLENGE, Candidate, Server, certificate, eventually, serving
+from tests.http_stub import CHALLENGE, Candidate, Server, certificate, serving
+from tests.polling import eventually
 
 NewNode = Callable[..., Any]
 JOIN = "sys/storage/raft/join"

@@ -16,7 +16,8 @@ from holdfast.cluster.ca import public_bytes
 from holdfast.remote.client import RemoteClient, RemoteError, TlsMaterial
 from holdfast.seals.shamir import encrypt
 from holdfast.storage.types import StorageError
-from tests.http_stub import ANSWER, Server, eventually, reasons, serving
+from tests.http_stub import ANSWER, Server, reasons, serving
+from tests.polling import eventually
 from tests.stores import value_of
 
 NewNode = Callable[..., Any]

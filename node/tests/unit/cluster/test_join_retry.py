@@ -17,7 +17,8 @@ from holdfast.cluster.params import parse
 from holdfast.discovery.registry import PROVIDERS
 from holdfast.discovery.types import Finder
 from holdfast.seals.types import Seal
-from tests.http_stub import Server, certificate, eventually, reasons, serving
+from tests.http_stub import Server, certificate, reasons, serving
+from tests.polling import eventually
 
 NewNode = Callable[..., Any]
 JOIN = "sys/storage/raft/join"
@@ -37,11 +38,12 @@ async def status(node: Any) -> dict[str, Any]:
     return dict(body)
 
 
-async def until(node: Any, condition: Callable[[dict[str, Any]], bool]) -> dict[str, Any]:
-    async with asyncio.timeout(5):
-        while not condition(found := await status(node)):
-            await asyncio.sleep(0.01)
-    return found
+async def status_when(node: Any, condition: Callable[[dict[str, Any]], bool]) -> dict[str, Any]:
+    async def matching_status() -> dict[str, Any] | None:
+        current = await status(node)
+        return current if condition(current) else None
+
+    return await eventually(matching_status)
 
 
 def flaky(node: Any, path: str, failures: int, status: int = 500, text: str = NO_LEADER) -> Server:
@@ -70,7 +72,7 @@ async def test_status_until_a_leader_comes_up(new_node: NewNode, caplog: Any) ->
     async with serving(first) as server:
         body = {"leader_api_addr": server.url, "retry": True}
         assert await second.call("POST", JOIN, body) == (200, {"joined": False})
-        found = await until(second, lambda now: now["attempts"] >= 3)
+        found = await status_when(second, lambda now: now["attempts"] >= 3)
         assert found["pending"] is True
         assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", found["since"])
         address = server.url.removeprefix("http://")
@@ -84,7 +86,7 @@ async def test_status_until_a_leader_comes_up(new_node: NewNode, caplog: Any) ->
         assert (await status(second)) == {**found, "attempts": (await status(second))["attempts"], "candidates": []}
         await second.unseal(first.keys)
         await eventually(lambda: not second.core.sealed())
-        await until(second, lambda now: now == NOT_PENDING)
+        await status_when(second, lambda now: now == NOT_PENDING)
     await second.core.shutdown()
     await first.core.shutdown()
 
@@ -95,7 +97,7 @@ async def test_a_refusal_is_classified_when_the_server_is_trusted(new_node: NewN
     async with refusing(400, "in use by a live server", context) as refuses, refusing(503, "Vault is sealed") as plain:
         stanzas = [{"leader_api_addr": refuses.url, "leader_ca_cert": pem}, {"leader_api_addr": plain.url}]
         node.core.keep_joining([parse(stanza) for stanza in stanzas])
-        found = await until(node, lambda now: now["attempts"] >= 1)
+        found = await status_when(node, lambda now: now["attempts"] >= 1)
         assert found["candidates"] == sorted(
             (
                 {"address": refuses.url.removeprefix("https://"), "class": "refused"},
@@ -112,7 +114,7 @@ async def test_there_is_one_loop_for_the_last_retry_and_the_stanzas(new_node: Ne
         node.core.keep_joining([parse({"leader_api_addr": stanza.url})])
         for server in (first, first, second):
             assert (await node.call("POST", JOIN, {"leader_api_addr": server.url, "retry": True}))[0] == 200
-        found = await until(node, lambda now: now["attempts"] >= 3)
+        found = await status_when(node, lambda now: now["attempts"] >= 3)
         assert [item["address"] for item in found["candidates"]] == sorted(
             server.url.removeprefix("http://") for server in (stanza, second)
         )
@@ -152,7 +154,7 @@ async def test_every_round_searches_again(
     async with serving(cluster) as server:
         body = {"auto_join": "provider=changing token=hunter2", "auto_join_scheme": "http", "retry": True}
         assert await node.call("POST", JOIN, body) == (200, {"joined": False})
-        found = await until(node, lambda now: now["attempts"] >= 2)
+        found = await status_when(node, lambda now: now["attempts"] >= 2)
         assert found["candidates"] == []
         monkeypatch.setattr(Changing, "found", ["127.0.0.1:1", server.url.removeprefix("http://")])
         await eventually(node.core.joining)
@@ -233,13 +235,13 @@ async def test_reset_ends_an_answer_that_is_tried_again(
         assert await node.call("POST", JOIN, body) == (200, {"joined": False})
         await eventually(node.core.joining)
         await node.unseal(cluster.keys)
-        found = await until(node, lambda now: now["attempts"] >= 2)
+        found = await status_when(node, lambda now: now["attempts"] >= 2)
         assert found["pending"] is True
         code, body = await node.call("POST", JOIN, body)
         assert code == 500
         assert "an earlier join of this server is being completed" in body["errors"][0]
         assert (await node.call("PUT", "sys/unseal", {"reset": True}))[0] == 200
-        await until(node, lambda now: now == NOT_PENDING)
+        await status_when(node, lambda now: now == NOT_PENDING)
         await node.init(1, 1)
     await node.core.shutdown()
 
@@ -299,7 +301,7 @@ async def test_a_different_seal_or_cluster_is_reported_as_a_mismatch(
         for node, text in ((other, "message authentication failed"), (shares, "mismatching seal types")):
             caplog.clear()
             assert await node.call("POST", JOIN, join) == (200, {"joined": False})
-            found = await until(node, lambda now: now["attempts"] >= 1 and bool(now["candidates"]))
+            found = await status_when(node, lambda now: now["attempts"] >= 1 and bool(now["candidates"]))
             assert found["candidates"] == [{"address": server.url.removeprefix("https://"), "class": "mismatch"}]
             assert text in reasons(caplog)
             assert not node.core.initialized()

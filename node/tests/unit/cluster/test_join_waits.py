@@ -13,7 +13,8 @@ from typing import Any
 import pytest
 
 from holdfast.cluster.params import parse
-from tests.http_stub import eventually, serving
+from tests.http_stub import serving
+from tests.polling import eventually
 
 NewNode = Callable[..., Any]
 JOIN = "sys/storage/raft/join"

@@ -15,6 +15,7 @@ from holdfast.cluster.ca import ClusterCa
 from holdfast.consensus.transport.credentials import Credentials
 from holdfast.storage.types import CertificateFingerprints, NoSpace, RaftMembership, Server
 from tests.certificates import issue, shake_hands
+from tests.polling import eventually
 
 
 @pytest.mark.parametrize(("authority", "member"), [(1, -1), (-1, 1), (-1, -1)])
@@ -88,9 +89,7 @@ async def test_a_ca_that_cannot_be_stored_is_stored_later(monkeypatch: pytest.Mo
     assert (cluster.told, len(cluster.now)) == (1, 2)
     full = False
     task = asyncio.create_task(found.run())
-    async with asyncio.timeout(5):
-        while len(cluster.now) > 1:
-            await asyncio.sleep(0.001)
+    await eventually(lambda: len(cluster.now) <= 1, interval=0.001)
     task.cancel()
     with contextlib.suppress(asyncio.CancelledError):
         await task

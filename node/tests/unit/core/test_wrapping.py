@@ -10,6 +10,7 @@ import pytest
 
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NotLeader
+from tests.polling import eventually
 from tests.stores import Slow
 
 UNWRAP, REWRAP = "sys/wrapping/unwrap", "sys/wrapping/rewrap"
@@ -62,9 +63,11 @@ async def test_a_wrapping_token_leaves_nothing_in_storage(leader: Any, clocks: A
         clocks.passed += 60
         assert (await leader.call("POST", UNWRAP, None, token))[0] == 400
         leader.core.unsealed().tokens.revocations._due.set()
-        async with asyncio.timeout(10):
-            while set(await leader.stored("sys/token/id/")) - before:
-                await asyncio.sleep(0.01)
+
+        async def tokens_are_deleted() -> bool:
+            return not set(await leader.stored("sys/token/id/")) - before
+
+        await eventually(tokens_are_deleted)
     else:
         assert (await leader.done("POST", UNWRAP, {"token": token} if way == "both" else None, token))["data"] == SECRET
     assert {*await leader.stored("sys/"), *await leader.stored("logical/")} == before

@@ -20,6 +20,7 @@ from zeroconf.asyncio import AsyncZeroconf
 from holdfast.discovery import mdns
 from holdfast.discovery.registry import provider
 from holdfast.discovery.types import DiscoveryError
+from tests.polling import eventually
 
 LOOPBACK: InterfacesType = ["127.0.0.1"]
 
@@ -167,9 +168,7 @@ async def test_it_can_be_cancelled_and_leaves_no_socket(service: str, monkeypatc
 
     monkeypatch.setattr(mdns, "_open", remember)
     task = asyncio.create_task(provider("mdns").parse({"service": service, "timeout": "1m"}).addresses())
-    async with asyncio.timeout(20):
-        while not opened or not opened[0].zeroconf.started:
-            await asyncio.sleep(0.01)
+    await eventually(lambda: opened and opened[0].zeroconf.started, 20)
     task.cancel()
     with pytest.raises(asyncio.CancelledError):
         await task

@@ -24,6 +24,7 @@ from holdfast.cluster.params import parse
 from holdfast.discovery import srv
 from holdfast.discovery.registry import provider
 from holdfast.discovery.types import DiscoveryError
+from tests.polling import eventually
 
 NAME = "_vault._tcp.example.test."
 SETTINGS = {"service": "vault", "domain": "example.test"}
@@ -168,9 +169,7 @@ async def test_a_host_without_a_resolver(monkeypatch: pytest.MonkeyPatch) -> Non
 async def test_it_can_be_cancelled(zone: Zone) -> None:
     zone.silent.add(NAME)
     task = asyncio.create_task(provider("srv").parse(SETTINGS).addresses())
-    async with asyncio.timeout(20):
-        while not zone.asked:
-            await asyncio.sleep(0.01)
+    await eventually(lambda: zone.asked, 20)
     task.cancel()
     with pytest.raises(asyncio.CancelledError):
         await task

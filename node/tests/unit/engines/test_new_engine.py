@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
 from typing import Any
 
@@ -19,6 +18,7 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 from holdfast.logical.ttl import TtlLimits
 from holdfast.storage.types import ABSENT
+from tests.polling import eventually
 
 
 class Counter(BackendType):
@@ -89,7 +89,9 @@ async def test_one_file_and_one_line_make_an_engine(dev: Any, restart: Any, monk
     assert (await again.call("GET", "hits/a"))[0] == 404
     await again.core.shutdown()
     status, body = await dev.call("POST", "sys/mounts/y", {"type": "nothing"})
-    assert body["errors"] == ["plugin not found in the catalog: nothing; this server has: counter, kv, pki, ssh, transit"]
+    assert body["errors"] == [
+        "plugin not found in the catalog: nothing; this server has: counter, kv, pki, ssh, transit"
+    ]
 
 
 @pytest.fixture
@@ -121,6 +123,8 @@ async def test_the_leader_runs_the_background_work_of_an_engine(hits: Any, monke
     await hits.call("POST", "hits/a", {})
     monkeypatch.setattr(unsealed, "_RETRY_DELAY_S", 0)
     hits.core.unsealed().start()
-    async with asyncio.timeout(10):
-        while (await hits.call("GET", "hits/a"))[0] != 404:
-            await asyncio.sleep(0.01)
+
+    async def is_deleted() -> bool:
+        return (await hits.call("GET", "hits/a"))[0] == 404
+
+    await eventually(is_deleted)

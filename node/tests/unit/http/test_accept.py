@@ -24,6 +24,7 @@ from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.server import HttpServer
 from holdfast.logical.response import Response
+from tests.polling import eventually
 
 
 @pytest.mark.parametrize(
@@ -67,9 +68,7 @@ async def serve(pipeline: Any, total: int, context: ssl.SSLContext | None = None
 
 async def given_back(server: HttpServer) -> None:
     """Wait until all connection slots are free."""
-    async with asyncio.timeout(5):
-        while server._slots.taken:
-            await asyncio.sleep(0.01)
+    await eventually(lambda: not server._slots.taken)
 
 
 async def ended(reader: asyncio.StreamReader) -> bool:
@@ -126,8 +125,7 @@ async def test_a_new_connection_is_closed_if_none_can_be_evicted(running: Any, c
     try:
         first, writer = await asyncio.open_connection("127.0.0.1", server.port)
         writer.write(_GET)
-        while not running.core.requests:
-            await asyncio.sleep(0.01)
+        await eventually(lambda: running.core.requests)
         for _ in range(3):
             assert await ended((await asyncio.open_connection("127.0.0.1", server.port))[0])
         release.set()
@@ -195,9 +193,7 @@ async def test_a_client_that_does_not_read_its_last_response_is_evicted(
         stuck.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         stuck.connect(("127.0.0.1", server.port))
         stuck.sendall(_GET.replace(b"Host: t", b"Host: t\r\nConnection: close"))
-        async with asyncio.timeout(5):
-            while not any(connection.transport.is_closing() for connection in server._state.connections):
-                await asyncio.sleep(0.01)
+        await eventually(lambda: any(connection.transport.is_closing() for connection in server._state.connections))
         await asyncio.sleep(0.4)
         assert server._slots.taken == 1
         running.core.answer = lambda request: Response(data={"ok": 1})
@@ -291,9 +287,7 @@ async def test_silent_connections_are_evicted_before_handshakes(running: Any) ->
         spoke, writer = await asyncio.open_connection("127.0.0.1", server.port)
         writer.write(b"\x16\x03")
         acceptor = server._acceptor
-        async with asyncio.timeout(5):
-            while acceptor is None or not acceptor._opening:
-                await asyncio.sleep(0.01)
+        await eventually(lambda: acceptor is not None and acceptor._opening)
         silent = [await asyncio.open_connection("127.0.0.1", server.port) for _ in range(6)]
         for reader, _ in silent[:4]:
             assert await ended(reader)
@@ -311,9 +305,7 @@ async def test_one_scan_evicts_several_connections(running: Any, monkeypatch: py
         opened = []
         for _ in range(8):
             opened.append(await asyncio.open_connection("127.0.0.1", server.port))
-            async with asyncio.timeout(5):
-                while len(server._state.connections) < len(opened):
-                    await asyncio.sleep(0.01)
+            await eventually(lambda: len(server._state.connections) >= len(opened))
         opened.append(await asyncio.open_connection("127.0.0.1", server.port))
         for reader, _ in opened[:4]:
             assert await ended(reader)
@@ -337,9 +329,7 @@ async def test_a_silent_connection_gets_no_tls_buffers(running: Any, monkeypatch
     try:
         opened = [await asyncio.open_connection("127.0.0.1", server.port) for _ in range(3)]
         opened[0][1].write(b"\x16\x03")
-        async with asyncio.timeout(5):
-            while not made or server._slots.taken < 3:
-                await asyncio.sleep(0.01)
+        await eventually(lambda: made and server._slots.taken >= 3)
         assert len(made) == 1
     finally:
         await server.stop(1)

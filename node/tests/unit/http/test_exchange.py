@@ -13,6 +13,7 @@ from holdfast.core.request import Request
 from holdfast.http.budget import BODIES_LIMIT, Budget
 from holdfast.http.listener import Listener
 from holdfast.logical.response import Response
+from tests.polling import eventually
 
 _GET = b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\n\r\n"
 
@@ -133,8 +134,7 @@ async def test_a_client_that_leaves_does_no_harm(running: Any) -> None:
 
 async def test_stopping_waits_for_a_request_that_is_still_arriving(running: Any, connection: Any) -> None:
     await connection.send(post(7) + b'{"a"')
-    while not any(found.arriving for found in running.server._state.connections):
-        await asyncio.sleep(0.005)
+    await eventually(lambda: any(found.arriving for found in running.server._state.connections))
     stopping = asyncio.ensure_future(running.server.stop(5))
     await asyncio.sleep(0)
     await connection.send(b":1}")

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
 import pytest
@@ -12,6 +11,7 @@ from holdfast.config.listener import parse
 from holdfast.hcl.parser import parse_hcl
 from holdfast.http.listener import Listener
 from holdfast.logical.response import Response
+from tests.polling import eventually
 
 LISTENER = 'address = "127.0.0.1:0"\ntls_disable = true\n'
 
@@ -88,6 +88,4 @@ async def test_a_client_that_does_not_read_hits_the_write_timeout(serve: Any) ->
         running.core.answer = lambda request: Response({"much": "x" * 30_000_000})
         connection = await running.connect()
         await connection.send(b"GET /v1/a HTTP/1.1\r\nHost: t\r\n\r\n")
-        async with asyncio.timeout(10):
-            while not running.core.requests or running.server._state.connections:
-                await asyncio.sleep(0.01)
+        await eventually(lambda: running.core.requests and (not running.server._state.connections))

@@ -26,6 +26,7 @@ from holdfast.snapshot.restore import FOREIGN, MISMATCH, Restorer
 from holdfast.snapshot.sealer import Check
 from holdfast.state.records import decode_entries
 from holdfast.storage.types import Body, Leader, NotLeader, OutcomeUnknown, Server, StorageError
+from tests.polling import eventually
 
 ENTRIES = [("core/keyring", b"k"), ("core/seal-config", b"{}"), *((f"logical/{n:04}", bytes(2000)) for n in range(900))]
 REAL = Path(__file__).parents[2] / "fixtures" / "openbao-2.6.2.snap"
@@ -409,8 +410,9 @@ async def test_an_interrupted_upload(setup: Any) -> None:
         await found.connection.send(data[:1000])
         found.connection.writer.close()
         restorer = found.running.core.restorer
-        while restorer.status.stage != "failed" or list(found.spool.iterdir()):
-            await asyncio.sleep(0.005)
+        await eventually(
+            lambda: restorer.status.stage == "failed" and (not list(found.spool.iterdir())), interval=0.005
+        )
         assert found.cluster.restored == []
         assert list(found.spool.iterdir()) == []
 
@@ -517,9 +519,7 @@ async def test_a_download_stops_when_its_client_disconnects(
             await connection.reader.readexactly(100_000)
             assert not leader.cluster.source.closed
             connection.writer.transport.abort()
-            async with asyncio.timeout(10):
-                while not leader.cluster.source.closed:
-                    await asyncio.sleep(0.005)
+            await eventually(lambda: leader.cluster.source.closed)
         assert leader.running.core.saved == []
 
 
@@ -549,9 +549,7 @@ async def test_a_disconnect_before_the_first_byte_stops_the_download(setup: Any)
         await asyncio.wait_for(asyncio.to_thread(lambda: None), 5)
         for connection in connections:
             connection.writer.close()
-        async with asyncio.timeout(20):
-            while not all(source.closed for source in sources):
-                await asyncio.sleep(0.01)
+        await eventually(lambda: all(source.closed for source in sources), 20)
         ends = [source.read for source in sources]
         await asyncio.sleep(0.05)
         assert [source.read for source in sources] == ends

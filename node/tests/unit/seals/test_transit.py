@@ -23,6 +23,7 @@ from holdfast.seals import transit
 from holdfast.seals.transit import TransitSettings, parse
 from holdfast.seals.types import Seal, SealError, SealUnavailable, WrongSealKey
 from tests import certificates
+from tests.polling import eventually
 
 
 class Other(ThreadingHTTPServer):
@@ -237,12 +238,10 @@ async def test_a_token_with_a_short_period_is_renewed_after_a_failure(other: Oth
     other.ttl = 1
     seal = await settings(address=other.address).open()
     async with asyncio.timeout(20):  # The retry must come well before the maximum pause of 30 seconds.
-        while not other.asked:
-            await asyncio.sleep(0.01)
+        await eventually(lambda: other.asked, 20)
         await asyncio.sleep(0.1)
         other.failures, before = [503], len(other.asked)
-        while len(other.asked) < before + 2:
-            await asyncio.sleep(0.01)
+        await eventually(lambda: len(other.asked) >= before + 2, 20)
     await seal.close()
 
 

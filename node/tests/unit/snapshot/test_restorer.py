@@ -19,6 +19,7 @@ from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
 from holdfast.state.records import decode_entries
 from holdfast.storage.types import NoSpace
+from tests.polling import eventually
 
 
 class Gated:
@@ -54,9 +55,7 @@ async def endless(data: bytes) -> AsyncIterator[bytes]:
 
 
 async def reaches(restorer: Restorer, stage: str) -> None:
-    async with asyncio.timeout(10):
-        while restorer.status.stage != stage:
-            await asyncio.sleep(0.005)
+    await eventually(lambda: restorer.status.stage == stage, interval=0.005)
 
 
 @pytest.fixture
@@ -136,8 +135,7 @@ async def test_unpacking_stops_when_the_client_disconnects(
 ) -> None:
     bomb = packed(make_archive((f"logical/{number}", bytes(1_000_000)) for number in range(200)))
     asking = asyncio.create_task(restorer.restore(whole(bomb), True))
-    while len(snapshots.free) > 995:
-        await asyncio.sleep(0.001)
+    await eventually(lambda: len(snapshots.free) <= 995, interval=0.001)
     asking.cancel()
     await asyncio.wait({asking})
     assert len(snapshots.free) > 960  # out of 50 free space checks

@@ -3,9 +3,7 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -15,21 +13,13 @@ from holdfast.cluster.ca import ClusterCa, new_request
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.types import Identity, NotLeader, Server
+from tests.polling import eventually
 from tests.ports import free_ports
 from tests.postgres import Postgres, programs
 
 
 def free_port() -> int:
     return free_ports(1)[0]
-
-
-async def until(condition: Callable[[], Any], timeout: float = 15.0) -> Any:
-    """Poll until `condition()` is true."""
-    deadline = time.monotonic() + timeout
-    while not (value := condition()):
-        assert time.monotonic() < deadline, "timed out"
-        await asyncio.sleep(0.01)
-    return value
 
 
 class Group:
@@ -83,11 +73,11 @@ class Group:
                 )
                 break
             except NotLeader:
-                leader = await until(
+                leader = await eventually(
                     lambda: next((s for s in self.running.values() if s.high_availability.is_leader()), None)
                 )
         if voter:
-            await until(lambda: any(s.node_id == node_id and s.voter for s in leader.membership.servers()))
+            await eventually(lambda: any(s.node_id == node_id and s.voter for s in leader.membership.servers()))
         return storage
 
     async def stop(self) -> None:

@@ -11,9 +11,8 @@ import pytest
 
 from holdfast.storage import shared
 from holdfast.storage.types import Unavailable
+from tests.polling import eventually
 from tests.stores import SlowTable
-
-from .conftest import until
 
 
 class Raft:
@@ -69,6 +68,6 @@ async def test_a_leader_that_cannot_reach_the_storage_hands_over(monkeypatch: py
         await asyncio.sleep(0.3)
         assert raft.leads
         table.trouble = trouble
-        await until(lambda: not raft.leads)
+        await eventually(lambda: not raft.leads)
     finally:
         await storage.stop()

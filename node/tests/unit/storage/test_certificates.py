@@ -16,8 +16,9 @@ from holdfast.consensus.transport import transport
 from holdfast.consensus.transport.connection import Connection
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import CertificateFingerprints
+from tests.polling import eventually
 
-from .conftest import Group, until
+from .conftest import Group
 
 
 def followed(storages: list[RaftStorage], ca: tuple[str, ...]) -> bool:
@@ -30,14 +31,14 @@ async def rotate(storages: list[RaftStorage], old: ClusterCa, new: ClusterCa) ->
     servers = {storage.membership.node_id for storage in storages}
     certificates.sign_with(None)
     await certificates.trust((old.cert_pem, new.cert_pem))
-    await until(lambda: not missing(mark, servers, certificates.holdings(), signed=False))
+    await eventually(lambda: not missing(mark, servers, certificates.holdings(), signed=False))
     assert missing(mark, servers, certificates.holdings(), signed=True) == sorted(servers)
     certificates.sign_with(
         lambda node_id, request: new.sign(request, node_id) if certificates.holdings()[node_id].issuer != mark else ""
     )
-    await until(lambda: not missing(mark, servers, certificates.holdings(), signed=True))
+    await eventually(lambda: not missing(mark, servers, certificates.holdings(), signed=True))
     await certificates.trust((new.cert_pem,))
-    await until(lambda: followed(storages, (new.cert_pem,)))
+    await eventually(lambda: followed(storages, (new.cert_pem,)))
 
 
 async def test_a_certificate_from_the_old_ca_is_rejected(
@@ -86,7 +87,7 @@ async def test_a_certificate_from_the_old_ca_is_rejected(
         reader, writer = await asyncio.open_connection(host, int(port), ssl=stranger)
         assert await reader.read(1) == b""
         writer.close()
-    await until(lambda: "cluster connection refused" in caplog.messages)
+    await eventually(lambda: "cluster connection refused" in caplog.messages)
 
 
 async def test_a_certificate_that_is_not_for_this_server_is_not_taken(group: Group) -> None:

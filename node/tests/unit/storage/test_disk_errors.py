@@ -21,8 +21,9 @@ from holdfast.consensus.wal.resource_errors import RESERVE
 from holdfast.state import files
 from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import NoSpace, StorageError, Unavailable
+from tests.polling import eventually
 
-from .conftest import Group, until
+from .conftest import Group
 
 
 class FailsOnce:
@@ -54,7 +55,7 @@ async def test_a_failed_flush_is_fatal_and_never_repeated(
     failing = FailsOnce(getattr(running.disk, call), error)
     monkeypatch.setattr(running.disk, call, failing)
     task = asyncio.create_task(storage.transaction({}, {"bad": b"1"}))
-    await until(lambda: group.fatal)
+    await eventually(lambda: group.fatal)
     assert group.fatal == [f"the Raft write-ahead log cannot be written: {os.strerror(error)}"]
     running.driver.post()
     for _ in range(20):
@@ -114,7 +115,7 @@ async def test_a_flush_waits_for_space_or_descriptors(
     disk = Lacks(monkeypatch, running.disk, calls)
     disk.error = error
     task = asyncio.ensure_future(running.proposals.write(([], [(0, "late", b"1" * 300)]), 300))
-    await until(lambda: disk.refused > 5)
+    await eventually(lambda: disk.refused > 5)
     assert (group.fatal, task.done()) == ([], False)
     assert await storage.get("good") is not None
     running.has_space.asked = float("-inf")
@@ -129,7 +130,7 @@ async def test_a_flush_waits_for_space_or_descriptors(
     await storage.stop()
     again = group.storage("n1")
     await again.start()
-    await until(lambda: again._life.need().applied_index > 3)
+    await eventually(lambda: again._life.need().applied_index > 3)
     assert [await again.get(key) is not None for key in ("good", "late", "refused")] == [True, True, False]
     assert group.fatal == []
 
@@ -142,7 +143,7 @@ async def test_a_server_stops_promptly_while_its_wal_is_waiting(group: Group, mo
     disk = Lacks(monkeypatch, running.disk, ("write",))
     disk.error = errno.ENOSPC
     task = asyncio.ensure_future(running.proposals.write(([], [(0, "lost", b"1")]), 10))
-    await until(lambda: disk.refused)
+    await eventually(lambda: disk.refused)
     async with asyncio.timeout(3):
         await storage.stop()
     assert not task.done()
@@ -150,7 +151,7 @@ async def test_a_server_stops_promptly_while_its_wal_is_waiting(group: Group, mo
     again = group.storage("n1")
     await again.start()
     again.high_availability.set_eligible(True)
-    await until(again.high_availability.is_leader)
+    await eventually(again.high_availability.is_leader)
     assert await again.get("good") is not None
     await again.transaction({}, {"new": b"1"})
     assert group.fatal == []
@@ -171,7 +172,7 @@ async def test_a_hidden_quota_only_causes_writes_to_be_refused(group: Group, mon
     for number in range(written):
         await frees_space(storage.transaction)({}, {"token": b"revoked"}, [f"k{number}"])
     disk.error = 0
-    await until(lambda: running.has_space(0))
+    await eventually(lambda: running.has_space(0))
     await storage.transaction({}, {"new": b"1"})
     assert group.fatal == []
 
@@ -192,11 +193,11 @@ async def test_a_server_over_quota_accepts_deletions_until_the_next_snapshot_fit
     with monkeypatch.context() as patch:
         patch.setattr(files, "write", full)
         running.raft.request_snapshot()
-        await until(lambda: not running.has_space(0))
+        await eventually(lambda: not running.has_space(0))
         with pytest.raises(NoSpace, match="the disk is nearly full"):
             await storage.transaction({}, {"new": b"1"})
         await frees_space(storage.transaction)({}, {}, ["old"])
-    await until(lambda: running.has_space(0))
+    await eventually(lambda: running.has_space(0))
     await storage.transaction({}, {"new": b"1"})
     assert group.fatal == []
 
@@ -222,7 +223,7 @@ async def test_the_reserve_is_for_deletions(group: Group, monkeypatch: pytest.Mo
             await storage.transaction({}, {"new": b"1"})
         await frees_space(storage.transaction)({}, {}, ["old"])
     assert await storage.get("old") is None
-    await until(lambda: running.disk.exists(RESERVE))
+    await eventually(lambda: running.disk.exists(RESERVE))
     running.has_space.asked = float("-inf")
     await storage.transaction({}, {"new": b"1"})
     assert group.fatal == []
@@ -241,7 +242,7 @@ async def test_a_segment_that_cannot_be_begun_is_fatal(
     failing = FailsOnce(getattr(running.disk, call), errno.EIO)
     monkeypatch.setattr(running.disk, call, failing)
     task = asyncio.create_task(storage.transaction({}, {"bad": bytes(300)}))
-    await until(lambda: group.fatal)
+    await eventually(lambda: group.fatal)
     assert "the Raft write-ahead log cannot be written" in group.fatal[0]
     assert failing.calls == 1
     assert await storage.get("bad") is None
@@ -269,8 +270,8 @@ async def test_failing_to_preallocate_a_spare_segment_is_not_fatal(
     with monkeypatch.context() as patch:
         patch.setattr(running.disk, "create", full)
         await storage.transaction({}, {"a": b"1"})
-        await until(lambda: asked)
+        await eventually(lambda: asked)
     assert asked[0] == writer.NEXT
     await storage.transaction({}, {"b": b"1"})
-    await until(lambda: writer.NEXT in running.disk.list())  # made as soon as there is room again
+    await eventually(lambda: writer.NEXT in running.disk.list())  # made as soon as there is room again
     assert group.fatal == []

@@ -16,8 +16,9 @@ from holdfast.consensus.transport import frames, stream_client, stream_server, s
 from holdfast.consensus.transport.hello import Hello
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Body, BufferedBody, NotLeader, OutcomeUnknown, Unavailable, close
+from tests.polling import eventually
 
-from .conftest import Group, until
+from .conftest import Group
 
 MIB = 1024 * 1024
 
@@ -81,7 +82,7 @@ async def pair(group: Group) -> tuple[RaftStorage, RaftStorage]:
     two = await group.join("n2", leader, voter=False)
     leader.high_availability.on_forward(echo)
     two.high_availability.on_forward(echo)
-    await until(lambda: two.high_availability.leader() is not None)
+    await eventually(lambda: two.high_availability.leader() is not None)
     return leader, two
 
 
@@ -145,7 +146,7 @@ async def test_the_deadline_ends_both_sides(pair: Pair) -> None:
     leader.high_availability.on_forward(log.never)
     with pytest.raises(OutcomeUnknown, match="its response was lost"):
         await two.high_availability.forward(b"", BufferedBody(b"x"), 0.2)
-    await until(lambda: log.ended == ["cancelled"])
+    await eventually(lambda: log.ended == ["cancelled"])
 
     async def slow(_head: bytes, _body: Body) -> tuple[bytes, Body]:
         async def pieces() -> AsyncIterator[bytes]:
@@ -169,10 +170,10 @@ async def test_an_abandoned_request_is_cancelled(pair: Pair) -> None:
     log = Log()
     leader.high_availability.on_forward(log.never)
     asked = asyncio.create_task(two.high_availability.forward(b"", log.body(3), None))
-    await until(lambda: log.pieces == 4)
+    await eventually(lambda: log.pieces == 4)
     asked.cancel()
-    await until(lambda: "cancelled" in log.ended)
-    await until(lambda: open_to(two) == 0)
+    await eventually(lambda: "cancelled" in log.ended)
+    await eventually(lambda: open_to(two) == 0)
 
     download = Log()
 
@@ -183,7 +184,7 @@ async def test_an_abandoned_request_is_cancelled(pair: Pair) -> None:
     _, answer = await two.high_availability.forward(b"", BufferedBody(), None)
     assert await anext(answer)
     await close(answer)
-    await until(lambda: download.ended == ["closed"])
+    await eventually(lambda: download.ended == ["closed"])
 
 
 async def test_a_body_that_breaks_off_ends_the_request_with_its_own_error(pair: Pair) -> None:
@@ -192,13 +193,13 @@ async def test_a_body_that_breaks_off_ends_the_request_with_its_own_error(pair: 
 
     async def body() -> AsyncIterator[bytes]:
         yield b"x"
-        await until(lambda: log.pieces == 1)
+        await eventually(lambda: log.pieces == 1)
         raise LookupError("the client has gone")
 
     leader.high_availability.on_forward(log.never)
     with pytest.raises(LookupError, match="the client has gone"):
         await two.high_availability.forward(b"", body(), None)
-    await until(lambda: log.ended == ["cancelled"])
+    await eventually(lambda: log.ended == ["cancelled"])
 
 
 async def test_an_answer_that_breaks_off_is_seen(pair: Pair) -> None:
@@ -226,7 +227,7 @@ async def test_an_answer_may_come_before_the_request_is_complete(pair: Pair) -> 
             b"403",
             b"permission denied",
         )
-    await until(lambda: body.ended == ["closed"] * 3)
+    await eventually(lambda: body.ended == ["closed"] * 3)
     leader.high_availability.on_forward(echo)
     assert await whole(await two.high_availability.forward(b"a", BufferedBody(b"b"), None)) == (b"a", b"b")
     assert open_to(two) == 1
@@ -264,7 +265,7 @@ async def test_an_unexpected_error_is_not_disclosed_to_peers(pair: Pair) -> None
 async def test_a_removed_server_is_not_served_on_the_connections_it_has(group: Group, pair: Pair) -> None:
     leader, two = pair
     three = await group.join("n3", leader, voter=False)
-    await until(lambda: three.high_availability.leader() is not None)
+    await eventually(lambda: three.high_availability.leader() is not None)
     assert await whole(await three.high_availability.forward(b"a", BufferedBody(), 5.0)) == (b"a", b"")
     pool = three.high_availability._forwarding._pools["n1"]
     assert await leader.membership.remove_server("n3")
@@ -287,7 +288,7 @@ async def test_connections_are_limited_and_further_requests_wait(pair: Pair, mon
 
     leader.high_availability.on_forward(waits)
     asked = [asyncio.create_task(two.high_availability.forward(bytes([n]), BufferedBody(), 20.0)) for n in range(10)]
-    await until(lambda: running == 3)
+    await eventually(lambda: running == 3)
     with pytest.raises(NotLeader, match=r"no connection to .* became available"):
         await two.high_availability.forward(b"", BufferedBody(), 0.05)
     asked[5].cancel()
@@ -303,7 +304,7 @@ async def test_the_leader_limits_concurrent_requests(pair: Pair, monkeypatch: py
     log = Log()
     leader.high_availability.on_forward(log.never)
     asked = [asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), 20.0)) for _ in range(2)]
-    await until(lambda: log.pieces == 2)
+    await eventually(lambda: log.pieces == 2)
     with pytest.raises(NotLeader):
         await two.high_availability.forward(b"", BufferedBody(), 5.0)
     for task in asked:
@@ -338,7 +339,7 @@ async def test_a_silent_leader_is_given_up(pair: Pair, monkeypatch: pytest.Monke
     log = Log()
     leader.high_availability.on_forward(log.never)
     asked = asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), None))
-    await until(lambda: log.pieces == 1)
+    await eventually(lambda: log.pieces == 1)
     assert two._life.replica is not None
     monkeypatch.setattr(two._life.replica.raft.election, "silent", lambda now: True)
     with pytest.raises(OutcomeUnknown, match="the leader n1 has stopped responding"):
@@ -352,11 +353,13 @@ async def test_a_leader_change_ends_requests_pending_on_the_old_leader(group: Gr
     log = Log()
     leader.high_availability.on_forward(log.never)
     two.high_availability.on_forward(echo)
-    await until(lambda: three.high_availability.leader() is not None)
+    await eventually(lambda: three.high_availability.leader() is not None)
     asked = asyncio.create_task(three.high_availability.forward(b"", BufferedBody(), None))
-    await until(lambda: log.pieces == 1)
+    await eventually(lambda: log.pieces == 1)
     assert leader._life.replica is not None
-    await until(lambda: leader._life.replica and all(h.answered for h in leader._life.replica.watch.health().values()))
+    await eventually(
+        lambda: leader._life.replica and all(h.answered for h in leader._life.replica.watch.health().values())
+    )
     await leader.high_availability.transfer_leadership("n2")
     with pytest.raises(OutcomeUnknown, match="leadership moved to n2"):
         await asked
@@ -368,19 +371,19 @@ async def test_requests_from_a_silent_or_lost_server_are_cancelled(pair: Pair, m
     log = Log()
     leader.high_availability.on_forward(log.never)
     asked = asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), None))
-    await until(lambda: log.pieces == 1)
+    await eventually(lambda: log.pieces == 1)
     with monkeypatch.context() as patch:
         patch.setattr("holdfast.storage.raft.forwarding._STANDBY_SILENCE_S", -1.0)
         with pytest.raises(OutcomeUnknown):
             await asked
-    await until(lambda: log.ended == ["cancelled"])
+    await eventually(lambda: log.ended == ["cancelled"])
     asked = asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), None))
-    await until(lambda: log.pieces == 2)
+    await eventually(lambda: log.pieces == 2)
     assert two._life.replica is not None
     two._life.replica.transport.drop("n1")
     with pytest.raises(OutcomeUnknown):
         await asked
-    await until(lambda: log.ended == ["cancelled"] * 2)
+    await eventually(lambda: log.ended == ["cancelled"] * 2)
 
 
 async def test_idle_connections_are_closed(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -389,8 +392,8 @@ async def test_idle_connections_are_closed(pair: Pair, monkeypatch: pytest.Monke
         with monkeypatch.context() as patch:
             patch.setattr(module, "_IDLE_TIMEOUT_S", 0.05)
             assert await whole(await two.high_availability.forward(b"a", BufferedBody(), 5.0)) == (b"a", b"")
-            await until(lambda: open_to(two) == 0)
-            await until(lambda: not leader.high_availability._forwarding._server.peers())
+            await eventually(lambda: open_to(two) == 0)
+            await eventually(lambda: not leader.high_availability._forwarding._server.peers())
 
 
 async def _greeted(two: RaftStorage, leader: RaftStorage) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
@@ -477,7 +480,7 @@ async def test_a_standby_reads_what_was_acknowledged_before(group: Group, pair: 
         assert item.value == str(number).encode()
     await leader.high_availability.standby_read_barrier()  # on the leader this is an ordinary read barrier
     three = await group.join("n3", leader, voter=False)
-    await until(lambda: three.high_availability.leader() is not None)
+    await eventually(lambda: three.high_availability.leader() is not None)
     await leader.stop()
     with pytest.raises(NotLeader):
         await three.high_availability.standby_read_barrier()

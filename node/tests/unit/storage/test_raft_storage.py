@@ -30,9 +30,10 @@ from holdfast.storage.types import (
     PreconditionFailed,
     StorageError,
 )
+from tests.polling import eventually
 from tests.stores import keys_of, value_of, values_of
 
-from .conftest import Group, until
+from .conftest import Group
 
 
 def followers_answered(leader: RaftStorage) -> bool:
@@ -106,7 +107,7 @@ async def test_everything_is_there_after_a_restart(group: Group) -> None:
     assert (again.high_availability.term, again.membership.commit_index) == (term, index)
     assert not again.high_availability.is_leader()
     again.high_availability.set_eligible(True)
-    await until(again.high_availability.is_leader)
+    await eventually(again.high_availability.is_leader)
     assert [await value_of(again, f"k{n}") for n in range(30)] == [bytes([n]) * 100 for n in range(30)]
     assert again.membership.cluster_id() == "cl"
 
@@ -153,9 +154,11 @@ async def test_restore_of_a_records_file(group: Group, tmp_path: Path) -> None:
     await storage.stop()
     again = group.storage("n1")
     await again.start()
-    async with asyncio.timeout(15):
-        while await keys_of(again) != ["after", "both", "new/x"]:  # loading the file takes a moment
-            await asyncio.sleep(0.01)
+
+    async def snapshot_is_loaded() -> bool:
+        return await keys_of(again) == ["after", "both", "new/x"]
+
+    await eventually(snapshot_is_loaded)  # loading the file takes a moment
 
 
 async def test_state_of_another_node_id_is_refused(group: Group) -> None:
@@ -194,8 +197,8 @@ async def test_a_damaged_wal_or_snapshot_is_refused_with_a_clear_error(group: Gr
     assert storage._life.replica is not None
     storage._life.replica.raft.request_snapshot()
     raft = group.folder / "n1" / "raft"
-    await until(lambda: list(raft.glob("snap-*.state")))
-    await until(lambda: storage._life.replica and storage._life.replica.raft.snapshot)
+    await eventually(lambda: list(raft.glob("snap-*.state")))
+    await eventually(lambda: storage._life.replica and storage._life.replica.raft.snapshot)
     await storage.transaction({}, {"more": b"y"})
     await storage.stop()
     snapshot = next(raft.glob("snap-*.state"))
@@ -249,9 +252,11 @@ async def test_three_servers_move_leadership_and_remove_the_leader(group: Group)
     two = await group.join("n2", leader)
     three = await group.join("n3", leader)
     await leader.transaction({}, {"a": b"1"})
-    async with asyncio.timeout(15):
-        while await two.get("a") is None or await three.get("a") is None:
-            await asyncio.sleep(0.01)
+
+    async def is_replicated() -> bool:
+        return await two.get("a") is not None and await three.get("a") is not None
+
+    await eventually(is_replicated)
     with pytest.raises(NotLeader):
         await two.transaction({}, {"b": b"1"})
     with pytest.raises(MembershipRefused, match="belongs to server n2"):
@@ -259,17 +264,17 @@ async def test_three_servers_move_leadership_and_remove_the_leader(group: Group)
     with pytest.raises(MembershipRefused, match="choose another node_id"):
         await leader.membership.add_server("n1", "127.0.0.1:1", False, two.membership.reads)
     assert await leader.membership.remove_server("nobody") is False
-    await until(lambda: followers_answered(leader))
+    await eventually(lambda: followers_answered(leader))
     assert await leader.membership.remove_server("n1") is True
-    await until(leader.membership.removed)
-    new = await until(lambda: next((s for s in (two, three) if s.high_availability.is_leader()), None))
+    await eventually(leader.membership.removed)
+    new = await eventually(lambda: next((s for s in (two, three) if s.high_availability.is_leader()), None))
     assert {s.node_id for s in new.membership.servers()} == {"n2", "n3"}
     await new.transaction({}, {"b": b"2"})
 
 
 async def _ask(storage: RaftStorage, peer: str, body: bytes) -> list[object]:
     assert storage._life.replica is not None
-    await until(lambda: storage._life.replica and storage._life.replica.transport.connected(peer))
+    await eventually(lambda: storage._life.replica and storage._life.replica.transport.connected(peer))
     answer: list[object] = msgpack.unpackb(await storage._life.replica.transport.request(peer, body))
     return answer
 
@@ -280,9 +285,9 @@ async def test_a_removed_server_is_rejected(group: Group) -> None:
     await group.join("n2", leader)
     three = await group.join("n3", leader)
     assert await leader.membership.remove_server("n3")
-    await until(three.membership.removed)
+    await eventually(three.membership.removed)
     transport = three._life.need().transport
-    await until(lambda: not transport.connected("n1"))
+    await eventually(lambda: not transport.connected("n1"))
     await transport._dial("n1", leader.membership.cluster_addr)
     for body in (["remove", "n2"], ["demote", "n2"], ["read_index"]):
         with pytest.raises(TransportError):
@@ -308,12 +313,12 @@ async def test_a_request_fails_with_its_connection_although_there_is_another(gro
     assert leader._life.replica is not None
     assert two._life.replica is not None
     transport = two._life.replica.transport
-    await until(lambda: transport.connected("n1"))
+    await eventually(lambda: transport.connected("n1"))
     if transport._connections["n1"][0].dialled is None:
         await transport._dial("n1", leader.membership.cluster_addr)
     else:
         await leader._life.replica.transport._dial("n2", two.membership.cluster_addr)
-    await until(lambda: len(transport._connections["n1"]) > 1)
+    await eventually(lambda: len(transport._connections["n1"]) > 1)
     asked = asyncio.Event()
 
     async def never(_peer: str, _body: bytes) -> bytes:
@@ -325,7 +330,7 @@ async def test_a_request_fails_with_its_connection_although_there_is_another(gro
     task = asyncio.create_task(transport.request("n1", b"?"))
     await asked.wait()
     transport._connections["n1"][0].transport.abort()
-    await until(task.done)
+    await eventually(task.done)
     with pytest.raises(TransportError, match="broke") as failure:
         await task
     assert failure.value.sent
@@ -344,7 +349,7 @@ async def test_a_removal_by_the_next_leader_that_may_have_happened_is_not_called
 
     for other in (two, three):
         monkeypatch.setattr(other.membership, "_remove_here", lost)
-    await until(lambda: followers_answered(leader))
+    await eventually(lambda: followers_answered(leader))
     with pytest.raises(OutcomeUnknown, match="may or may not"):
         await leader.membership.remove_server("n1")
 

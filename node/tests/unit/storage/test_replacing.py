@@ -18,9 +18,10 @@ from holdfast.consensus.types import Chunk
 from holdfast.state.records import decode_entries, encode_entry
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import NoSpace, NotLeader, StorageError, Unavailable
+from tests.polling import eventually
 from tests.stores import keys_of, values_of
 
-from .conftest import Group, until
+from .conftest import Group
 
 
 class Gate:
@@ -69,7 +70,7 @@ async def test_reads_are_refused_and_nothing_of_the_old_state_is_held(
     task = await begin_restore(
         storage, tmp_path / "s", encode_entry("core/seal", b"new") + encode_entry("data/new", b"y")
     )
-    await until(gate.reached.is_set)
+    await eventually(gate.reached.is_set)
     gc.collect()
     assert len(gone) == 200  # before anything of the new state is there
     for read in (
@@ -105,7 +106,7 @@ async def test_a_request_waits_for_a_state_that_is_replaced_quickly(
     storage = await group.first()
     gate = Gate(monkeypatch)
     task = await begin_restore(storage, tmp_path / "s", encode_entry("a", b"1") + encode_entry("b", b"2"))
-    await until(gate.reached.is_set)
+    await eventually(gate.reached.is_set)
     barrier = asyncio.create_task(storage.read_barrier())
     await asyncio.sleep(0)
     gate.open.set()
@@ -125,7 +126,7 @@ async def test_a_read_on_its_way_is_refused_when_the_new_state_takes_long(
     monkeypatch.setattr(storage._life.replica, "whole", at_once)
     gate = Gate(monkeypatch)
     task = await begin_restore(storage, tmp_path / "s", encode_entry("a", b"1") + encode_entry("b", b"2"))
-    await until(gate.reached.is_set)
+    await eventually(gate.reached.is_set)
     with pytest.raises(Unavailable, match="being replaced"):
         await storage.read_barrier()
     gate.open.set()
@@ -152,15 +153,15 @@ async def test_a_snapshot_that_is_being_written_gives_the_old_state_up(
 
     monkeypatch.setattr(fsm.files, "write", slow)
     running.raft.request_snapshot()
-    await until(writing.is_set)
+    await eventually(writing.is_set)
     await (await begin_restore(storage, tmp_path / "s", encode_entry("new", b"1")))
     go_on.set()
-    await until(lambda: not running.raft.saving)
+    await eventually(lambda: not running.raft.saving)
     assert running.raft.snapshot is None
     assert not list((group.folder / "n1" / "raft").glob("*snap-*"))
     monkeypatch.setattr(fsm.files, "write", real)
     running.raft._snapshot_after = 0.0
-    await until(lambda: running.raft.snapshot is not None)  # the one that follows a restore
+    await eventually(lambda: running.raft.snapshot is not None)  # the one that follows a restore
     assert group.fatal == []
 
 
@@ -185,10 +186,10 @@ async def test_a_stop_does_not_wait_for_a_snapshot(group: Group, monkeypatch: py
 
     monkeypatch.setattr(fsm.files, "write", slow)
     running.raft.request_snapshot()
-    await until(writing.is_set)
+    await eventually(writing.is_set)
     view = next(iter(running.machine._views))
     stopping = asyncio.create_task(storage.stop())
-    await until(lambda: view._leaves is None)
+    await eventually(lambda: view._leaves is None)
     go_on.set()
     await stopping
     assert pieces < 4
@@ -202,7 +203,7 @@ async def test_a_verified_file_that_cannot_be_loaded_stops_the_server(group: Gro
     storage = await group.first()
     await storage.transaction({}, {"old": b"1"})
     task = await begin_restore(storage, tmp_path / "s", b"\x05no records")
-    await until(lambda: group.fatal)
+    await eventually(lambda: group.fatal)
     assert "cannot be loaded" in group.fatal[0]
     with pytest.raises(Unavailable):
         await storage.get("old")
@@ -217,10 +218,10 @@ async def test_a_restore_file_is_deleted_once_a_snapshot_covers_it(group: Group,
     await (await begin_restore(storage, tmp_path / "s", encode_entry("a", b"1")))
     running = storage._life.replica
     assert running is not None
-    await until(lambda: running.raft.snapshot is not None)
+    await eventually(lambda: running.raft.snapshot is not None)
     await storage.membership.flush()
     await storage.transaction({}, {"b": b"2"})
-    await until(lambda: not list((group.folder / "n1" / "raft").glob("restore-*")))
+    await eventually(lambda: not list((group.folder / "n1" / "raft").glob("restore-*")))
     await storage.stop()
     again = group.storage("n1")
     await again.start()
@@ -245,15 +246,15 @@ async def test_a_snapshot_that_fails_for_whatever_reason_is_tried_again(
     monkeypatch.setattr(fsm.files, "write", broken)
     monkeypatch.setattr("holdfast.consensus.raft.snapshots._RETRY_DELAY_S", 0.0)
     running.raft.request_snapshot()
-    await until(lambda: tries and not running.raft.saving)
+    await eventually(lambda: tries and not running.raft.saving)
     running.raft.request_snapshot()
-    await until(lambda: running.raft.snapshot is not None)
+    await eventually(lambda: running.raft.snapshot is not None)
 
 
 async def restored(group: Group, folder: Path, content: bytes) -> tuple[RaftStorage, StorageError | None]:
     """Restore on the current leader, which may change on a busy machine. Return the leader and the error, if any."""
     while True:
-        leader = await until(
+        leader = await eventually(
             lambda: next((s for s in group.running.values() if s.high_availability.is_leader()), None), 60
         )
         try:
@@ -271,7 +272,7 @@ async def test_a_restore_for_which_a_majority_has_no_room_is_refused(
     """Otherwise the restore would wait forever and block every later restore."""
     leader = await group.first()
     others = [await group.join(name, leader) for name in ("n2", "n3")]
-    await until(lambda: len([s for s in leader.membership.servers() if s.voter]) == 3)
+    await eventually(lambda: len([s for s in leader.membership.servers() if s.voter]) == 3)
     content = b"".join(encode_entry(f"data/{n}", bytes(1000)) for n in range(300))
     free = len(content) - 1
     for server in (leader, *others):  # whoever leads has the file already
@@ -284,7 +285,7 @@ async def test_a_restore_for_which_a_majority_has_no_room_is_refused(
     assert left <= {name for _, name in leader._life.need().raft._garbage}  # it goes with the next flush of the journal
     free = len(content)
     assert (await restored(group, tmp_path, content))[1] is None
-    await until(lambda: any(s._life.need().figures()["keys"] >= 300 for s in group.running.values()))
+    await eventually(lambda: any(s._life.need().figures()["keys"] >= 300 for s in group.running.values()))
 
 
 async def test_a_stalled_restore_is_abandoned(group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -12,6 +12,7 @@ import pytest
 
 from holdfast.storage import shared
 from holdfast.storage.types import NoSpace, StorageError, Unavailable
+from tests.polling import eventually
 from tests.stores import SlowTable
 
 
@@ -86,9 +87,7 @@ async def test_a_leader_that_reads_and_cannot_write_hands_over_and_says_why(
     elector = Elector()
     storage = shared.Shared("file", Table(fails, error), elector)
     await storage.start()
-    async with asyncio.timeout(30):
-        while elector.leads:
-            await asyncio.sleep(0.01)
+    await eventually(lambda: not elector.leads, 30)
     storage._task.cancel()  # type: ignore[union-attr]
     (record,) = [record for record in caplog.records if record.levelno == logging.WARNING]
     assert record.fields == {"reason": str(error) if error else "the storage does not respond in time"}  # type: ignore[attr-defined]
@@ -99,9 +98,7 @@ async def test_a_leader_alone_goes_on_trying(caplog: pytest.LogCaptureFixture) -
     elector.alone = True
     storage = shared.Shared("file", Table("write", Unavailable("away")), elector)
     await storage.start()
-    async with asyncio.timeout(30):
-        while elector.asked < 3:
-            await asyncio.sleep(0.01)
+    await eventually(lambda: elector.asked >= 3, 30)
     await storage.stop()
     assert "no other server has taken over" in caplog.text
 
@@ -113,9 +110,7 @@ async def test_full_storage_or_another_active_leader_causes_no_handover(error: E
     table = Table("write", error)
     storage = shared.Shared("file", table, elector)
     await storage.start()
-    async with asyncio.timeout(30):
-        while elector.leads and table.tries < 20:
-            await asyncio.sleep(0.01)
+    await eventually(lambda: not elector.leads or table.tries >= 20, 30)
     await asyncio.sleep(0.2)
     await storage.stop()
     assert elector.asked == 0

@@ -14,8 +14,7 @@ import pytest
 from holdfast.consensus.replica.replica import Replica
 from holdfast.consensus.types import WalError
 from holdfast.storage.types import Server, StorageError
-
-from .conftest import until
+from tests.polling import eventually
 
 
 async def test_a_new_server_takes_its_cluster_port_when_it_starts(group: Any) -> None:
@@ -65,7 +64,7 @@ async def test_a_first_start_that_fails_leaves_no_state(
         await storage.membership.join(identity, servers)
         storage.high_availability.set_eligible(True)
         await leader.membership.add_server(node_id, storage.membership.cluster_addr, False, storage.membership.reads)
-        await until(lambda: any(s.node_id == node_id and s.voter for s in leader.membership.servers()))
+        await eventually(lambda: any(s.node_id == node_id and s.voter for s in leader.membership.servers()))
     else:
         await storage.membership.bootstrap(identity)
         await storage.transaction({}, {"a": b"1"})
@@ -99,7 +98,7 @@ async def test_a_missing_snapshot_file_is_named(group: Any) -> None:
     await storage.transaction({}, {"a": b"1"})
     storage._life.replica.raft.request_snapshot()
     raft = group.folder / "n1" / "raft"
-    await until(lambda: storage._life.replica.raft.snapshot)
+    await eventually(lambda: storage._life.replica.raft.snapshot)
     await storage.stop()
     name = next(raft.glob("snap-*.state"))
     name.unlink()
@@ -167,5 +166,5 @@ async def test_a_first_start_interrupted_by_a_power_cut_can_be_repeated(
     if not again.membership.has_state():
         await again.membership.bootstrap(group.identity("n1"))
     again.high_availability.set_eligible(True)
-    await until(again.high_availability.is_leader)
+    await eventually(again.high_availability.is_leader)
     await again.transaction({}, {"a": b"1"})

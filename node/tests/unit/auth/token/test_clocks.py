@@ -12,6 +12,7 @@ import pytest
 from holdfast.auth.token import expiry
 from holdfast.auth.token import records as tokens
 from holdfast.auth.token.expiry import ExpiryQueue, WallClock
+from tests.polling import eventually
 from tests.stores import keys_of
 
 
@@ -29,9 +30,11 @@ async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, mon
     monkeypatch.setattr(time, "time", lambda: real() + 9 * 3600)
     monkeypatch.setattr(expiry, "CLOCK_DISTRUST_S", 0.0)  # the new time persists, so it is trusted
     dev.core._unsealed_state.tokens.revocations._due.set()
-    async with asyncio.timeout(5):
-        while len(await keys_of(barrier, tokens.ID_PREFIX)) > 2:
-            await asyncio.sleep(0.01)
+
+    async def is_swept() -> bool:
+        return len(await keys_of(barrier, tokens.ID_PREFIX)) <= 2
+
+    await eventually(is_swept)
 
 
 def test_a_clock_that_is_set_slowly_or_back_is_trusted(monkeypatch: pytest.MonkeyPatch) -> None:

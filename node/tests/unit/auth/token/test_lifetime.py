@@ -12,7 +12,7 @@ from holdfast.auth.token.expiry import ExpiryQueue
 from holdfast.eventloop.time_slice import free_in_slices, sorted_in_slices
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Unavailable
-from tests.http_stub import eventually
+from tests.polling import eventually
 from tests.stores import Slow, keys_of
 
 LOGIN = "auth/approle/login"
@@ -51,9 +51,11 @@ async def works(node: Any, *tokens: str) -> list[bool]:
 async def until_only(node: Any, count: int) -> None:
     """Wait until `count` tokens and no parent links are left."""
     node.core.unsealed().tokens.revocations._due.set()
-    async with asyncio.timeout(60):
-        while len(await keys_of(node.storage, "sys/token/")) != 2 * count + 1:
-            await asyncio.sleep(0.02)
+
+    async def has_that_many() -> bool:
+        return len(await keys_of(node.storage, "sys/token/")) == 2 * count + 1
+
+    await eventually(has_that_many, 60)
 
 
 def without_removal(node: Any, patch: pytest.MonkeyPatch) -> None:

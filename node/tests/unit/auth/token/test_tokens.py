@@ -15,6 +15,7 @@ from holdfast.core.request import Request
 from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NoSpace, NotLeader, Version
+from tests.polling import eventually
 from tests.stores import Slow, keys_of, values_of
 
 
@@ -273,9 +274,11 @@ async def test_an_interrupted_revocation_is_finished_by_the_next_leader(
     assert (await leader.call("POST", "auth/token/create", {}, token))[0] == 403
     leader.core._unsealed_state.start()
     store = leader.core._unsealed_state.tokens
-    async with asyncio.timeout(5):
-        while await leader.core._unsealed_state.barrier.get(tokens.ID_PREFIX + store.salted(token)) is not None:
-            await asyncio.sleep(0.01)
+
+    async def is_deleted() -> bool:
+        return await leader.core._unsealed_state.barrier.get(tokens.ID_PREFIX + store.salted(token)) is None
+
+    await eventually(is_deleted)
     assert await alive(leader, child) is await alive(leader, grandchild) is orphaning
 
 
@@ -289,9 +292,11 @@ async def test_a_revocation_continues_after_its_request_is_cancelled(dev: Any, m
     while await store.find(store.salted(token)) is not None:
         await asyncio.sleep(0)
     task.cancel()
-    async with asyncio.timeout(5):
-        while len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) > 1:
-            await asyncio.sleep(0.01)
+
+    async def only_root_is_left() -> bool:
+        return len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) <= 1
+
+    await eventually(only_root_is_left)
     assert not await alive(dev, child)
 
 
@@ -315,13 +320,18 @@ async def test_revocation_and_sweep_resume_when_disk_space_is_free_again(
     monkeypatch.setattr(dev.storage, "transaction", transaction)
     assert (await dev.call("POST", "auth/token/revoke", {"token": token}))[0] >= 500
     async with asyncio.timeout(5):
-        while len(tried) < 5:  # the sweep tries too
-            await asyncio.sleep(0.01)
+        await eventually(lambda: len(tried) >= 5)  # the sweep tries too
         monkeypatch.setattr(dev.storage, "transaction", real)
-        while await alive(dev, child):
-            await asyncio.sleep(0.01)
-        while len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) > 1:
-            await asyncio.sleep(0.01)
+
+        async def child_is_revoked() -> bool:
+            return not await alive(dev, child)
+
+        await eventually(child_is_revoked)
+
+        async def only_root_is_left() -> bool:
+            return len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) <= 1
+
+        await eventually(only_root_is_left)
 
 
 async def test_a_token_with_a_use_count_has_no_children(dev: Any) -> None:
@@ -482,9 +492,11 @@ async def test_expiry_on_use_and_by_the_sweep(dev: Any, monkeypatch: pytest.Monk
     assert not await alive(dev, token)
     assert await store.by_accessor(auth["accessor"]) is None
     store.revocations._due.set()  # wake the sweep, as a new expiry would; the test has skipped the hour
-    async with asyncio.timeout(5):
-        while len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) > 1:
-            await asyncio.sleep(0.01)
+
+    async def only_root_is_left() -> bool:
+        return len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) <= 1
+
+    await eventually(only_root_is_left)
     assert await alive(dev, dev.token)
 
 

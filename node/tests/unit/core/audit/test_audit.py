@@ -24,6 +24,7 @@ from holdfast.logical.numbers import Encoded, Number
 from holdfast.logical.response import Operation, Response, StandbyError
 from holdfast.storage.types import NotLeader
 from tests.mounts import Mounted
+from tests.polling import eventually
 
 BY_API = AuditSettings(by_api=True, prefixing=True, kinds=DEVICES)
 
@@ -296,8 +297,7 @@ async def test_a_standby_picks_up_a_new_device_by_itself(
     monkeypatch.setattr(audit_table_module, "_POLL_INTERVAL_S", 0.01)
     leader.core.audit.settings = standby.core.audit.settings = BY_API
     await enable(leader, log)
-    while not standby.core.audit.running:
-        await asyncio.sleep(0.01)
+    await eventually(lambda: standby.core.audit.running)
     assert (await standby.call("GET", "kv/a", token="s.unknown"))[0] == 403
     assert entries(log)[-1]["request"]["client_token"] == await hash_of(leader, "s.unknown")
 

@@ -13,6 +13,7 @@ import pytest
 from holdfast.core.mounts.entry import DATA_PREFIX, UNMOUNTED_PREFIX
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import EntryTooLarge, NoSpace, OutcomeUnknown
+from tests.polling import eventually
 from tests.stores import Slow, keys_of
 
 # The first names are also storage keys of KV version 2.
@@ -58,12 +59,6 @@ async def interrupted(node: Any, path: str, body: Any, step: int, commits: bool,
         node.cluster.world.elect(node.cluster)
         await node.followed()
     return bool(reached)
-
-
-async def until(condition: Callable[[], Awaitable[object]]) -> None:
-    async with asyncio.timeout(60):
-        while not await condition():
-            await asyncio.sleep(0.01)
 
 
 async def version_1(node: Any, path: str = "kv") -> None:
@@ -112,7 +107,7 @@ async def test_an_upgrade_that_is_interrupted_at_any_step_loses_nothing(
         if step == 0 and not (commits and failover):  # The request has failed, and version 1 still serves.
             assert (await leader.done("GET", "kv/a"))["data"] == SECRETS["a"]
             await leader.done("POST", "sys/mounts/kv/tune", VERSION_2)
-        await until(serves)
+        await eventually(serves)
         await assert_upgraded(leader)
         await leader.done("DELETE", "sys/mounts/kv")
         if not reached:
@@ -129,7 +124,7 @@ async def test_an_interrupted_move_is_undone_or_finished(leader: Any, step: int,
     assert await interrupted(leader, "sys/remount", {"from": "auth/old", "to": "auth/new"}, step, commits, failover)
     moved = commits or step > 0
     if moved:
-        await until(lambda: keys_of(leader.storage, "core/moved/"))
+        await eventually(lambda: keys_of(leader.storage, "core/moved/"))
     assert await rejected(leader, token) == moved
     assert set((await leader.done("GET", "sys/auth"))["data"]) == {"token/", "new/" if moved else "old/"}
     await logged_in(leader, "new" if moved else "old")

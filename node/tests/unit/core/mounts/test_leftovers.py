@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from holdfast.core.mounts.entry import DATA_PREFIX
+from tests.polling import eventually
 from tests.stores import Slow, keys_of
 
 WRITERS = 20
@@ -29,8 +30,11 @@ async def write(node: Any, path: str, token: str | None) -> None:
 
 async def some(node: Any, before: set[str]) -> None:
     """Wait until the writers have stored some data."""
-    while len(set(await keys_of(node.storage, DATA_PREFIX)) - before) < WRITERS:
-        await asyncio.sleep(0.01)
+
+    async def all_have_written() -> bool:
+        return len(set(await keys_of(node.storage, DATA_PREFIX)) - before) >= WRITERS
+
+    await eventually(all_have_written)
 
 
 @pytest.mark.parametrize(("kind", "path"), [("kv", "m/a"), ("kv-v2", "m/data/a")])

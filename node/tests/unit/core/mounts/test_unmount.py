@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import gzip
 import json
 from collections.abc import Callable
@@ -14,6 +13,7 @@ import pytest
 from holdfast.core.mounts.entry import DATA_PREFIX, MOUNT_PREFIX, UNMOUNTED_PREFIX
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NoSpace, OutcomeUnknown
+from tests.polling import eventually
 from tests.stores import Slow, keys_of, value_of, values_of
 
 
@@ -127,9 +127,11 @@ async def test_an_interrupted_unmount_is_retried(leader: Any, monkeypatch: Any) 
 
     monkeypatch.setattr(storage, "transaction", transaction)
     assert (await leader.call("DELETE", "sys/mounts/one"))[0] >= 500
-    async with asyncio.timeout(5):
-        while any(gone in key for key in await keys(leader)):
-            await asyncio.sleep(0.01)
+
+    async def data_is_deleted() -> bool:
+        return not any(gone in key for key in await keys(leader))
+
+    await eventually(data_is_deleted)
 
 
 async def test_an_unmount_that_a_restore_overtakes_deletes_nothing_more(leader: Any, monkeypatch: Any) -> None:

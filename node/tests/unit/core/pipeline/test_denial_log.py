@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from holdfast.telemetry import redact
-from tests.http_stub import Candidate, eventually, serving
+from tests.http_stub import Candidate, serving
+from tests.polling import eventually
 
 NewNode = Callable[..., Any]
 

@@ -25,8 +25,8 @@ from holdfast.seals.types import (
     UNSEAL_KEYS_KEY,
     open_root_key,
 )
-from tests.http_stub import eventually
 from tests.pocket import PocketSettings
+from tests.polling import eventually
 
 NewNode = Callable[..., Any]
 OLD, NEW = b"\7" * 32, b"\10" * 32
@@ -230,9 +230,11 @@ async def test_seal_key_rotation(pocket: Any, restart: Any, caplog: Any) -> None
     await initialised(node)
     node = await again(restart, node, seals=seals(NEW, OLD))
     await eventually(lambda: not node.core.sealed())
-    async with asyncio.timeout(5):
-        while {(await stored(node, key))[:1] for key in (UNSEAL_KEYS_KEY, RECOVERY_KEY_KEY)} != {NEW[:1]}:
-            await asyncio.sleep(0.01)
+
+    async def keys_are_rewrapped() -> bool:
+        return {(await stored(node, key))[:1] for key in (UNSEAL_KEYS_KEY, RECOVERY_KEY_KEY)} == {NEW[:1]}
+
+    await eventually(keys_are_rewrapped)
     node = await again(restart, node, seals=seals(NEW))
     await eventually(node.core.active_since)
     await node.core.unsealed().keyholders.prove(shamir.combine_key([Key.from_hex(key) for key in node.keys[:3]], 3))
@@ -268,9 +270,11 @@ async def test_a_forced_restore_auto_unseals_if_the_seal_key_matches(pocket: Any
 
 async def changed(node: Any, kind: str) -> None:
     """Wait until the cluster's seal type is `kind`."""
-    async with asyncio.timeout(5):
-        while json.loads(await stored(node, SEAL_CONFIG_KEY))["type"] != kind:
-            await asyncio.sleep(0.01)
+
+    async def seal_is_migrated() -> bool:
+        return json.loads(await stored(node, SEAL_CONFIG_KEY))["type"] == kind
+
+    await eventually(seal_is_migrated)
     await node.call("GET", "sys/seal-status")
 
 

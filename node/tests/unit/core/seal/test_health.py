@@ -12,8 +12,8 @@ import pytest
 from holdfast.api.status import health_status, seal_status
 from holdfast.core.seal import health as seal_health_module
 from holdfast.seals.types import SEAL_CONFIG_KEY, SealConfig, SealUnavailable
-from tests.http_stub import eventually
 from tests.pocket import Pocket, PocketSettings
+from tests.polling import eventually
 
 METRIC = "vault.seal.unreachable.time"
 

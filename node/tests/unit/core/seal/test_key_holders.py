@@ -11,7 +11,7 @@ from holdfast.barrier import shamir
 from holdfast.barrier.memory import Key
 from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.logical.response import ApiError
-from tests.http_stub import eventually
+from tests.polling import eventually
 
 
 async def test_a_threshold_of_unseal_keys_authorises(leader: Any) -> None:

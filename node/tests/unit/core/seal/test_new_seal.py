@@ -17,7 +17,8 @@ from holdfast.core.snapshot_sealer import CurrentSeal
 from holdfast.seals.registry import AUTO
 from holdfast.seals.types import AutoSeal
 from tests import pocket
-from tests.http_stub import eventually, reasons, serving
+from tests.http_stub import reasons, serving
+from tests.polling import eventually
 
 NewNode = Callable[..., Any]
 

@@ -12,7 +12,7 @@ import pytest
 from holdfast.core.seal import rekey as module
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Event, OutcomeUnknown, StorageError
-from tests.http_stub import eventually
+from tests.polling import eventually
 from tests.stores import Slow, values_of
 
 ROOT, RECOVERY, OLDER = "sys/rotate/root", "sys/rotate/recovery", "sys/rekey"

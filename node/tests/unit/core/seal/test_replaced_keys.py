@@ -19,7 +19,7 @@ from holdfast.core.request import Request
 from holdfast.core.seal import rekey_response
 from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.types import NotLeader, Unavailable
-from tests.http_stub import eventually
+from tests.polling import eventually
 from tests.stores import keys_of, values_of
 from tests.unit.core.seal.test_auto_unseal import NEW, OLD, seals
 from tests.unit.core.seal.test_rekey import RECOVERY, ROOT, ask, give, refused, rekeyed, unseals, with_auto_unseal

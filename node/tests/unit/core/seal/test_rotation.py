@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -16,6 +15,7 @@ from holdfast.core.lifecycle import loader as loader_module
 from holdfast.core.seal import rotation as module
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Event, StorageError
+from tests.polling import eventually
 from tests.stores import Slow, keys_of, value_of, values_of
 
 RANGE = "max_operations must be in the range [1000000,3865470566]"
@@ -30,12 +30,6 @@ def backend(request: pytest.FixtureRequest) -> Any:
 async def status(node: Any) -> dict[str, Any]:
     body: dict[str, Any] = (await node.call("GET", "sys/key-status"))[1]["data"]
     return body
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(10):
-        while not condition():
-            await asyncio.sleep(0.002)
 
 
 def term(node: Any) -> int:
@@ -98,7 +92,7 @@ async def test_uses_are_counted_and_stored_ahead(leader: Any) -> None:
     leader.cluster.world.elect(leader.cluster)
     await leader.followed()
     assert (await status(leader))["encryptions"] >= 700 + before
-    await until(lambda: barrier.has_reserved_uses)
+    await eventually(lambda: barrier.has_reserved_uses)
 
 
 async def test_rotation_settings(leader: Any) -> None:
@@ -126,7 +120,7 @@ async def test_automatic_rotation_before_the_operation_limit(leader: Any) -> Non
     barrier.open(barrier.keyring.counted(10**6 - 600), barrier.opened, 10**6 - 1_100)
     for _ in range(300):
         barrier.encrypt("a", b"1")
-    await until(lambda: term(leader) == 2)
+    await eventually(lambda: term(leader) == 2)
     assert barrier.encryptions < 1000
 
 
@@ -137,7 +131,7 @@ async def test_automatic_rotation_after_the_interval(
     monkeypatch.setattr(DataKey, "age", lambda _: 90_000.0)
     await leader.call("POST", "sys/rotate/config", {"interval": "24h", "enabled": enabled})
     if enabled:
-        await until(lambda: term(leader) == 2)
+        await eventually(lambda: term(leader) == 2)
     await asyncio.sleep(0.02)
     assert term(leader) >= expected
 
@@ -145,13 +139,13 @@ async def test_automatic_rotation_after_the_interval(
 async def test_automatic_rotation_after_a_restore(leader: Any) -> None:
     """The snapshot's encryption count is stale. A new cluster keeps its first key, although its state looks similar."""
     assert term(leader) == 1
-    await until(lambda: leader.core._unsealed_state.barrier.has_reserved_uses)
+    await eventually(lambda: leader.core._unsealed_state.barrier.has_reserved_uses)
     world = leader.cluster.world
     before = await values_of(world.storage)
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     await world.storage.transaction({}, before, set(await keys_of(world.storage)) - set(before))
     leader.cluster.emit(Event.STATE_REPLACED)
-    await until(lambda: leader.core._unsealed_state.barrier._keyring is not None and term(leader) == 2)
+    await eventually(lambda: leader.core._unsealed_state.barrier._keyring is not None and term(leader) == 2)
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
 
 
@@ -172,7 +166,7 @@ async def test_automatic_rotation_only_after_an_upgrade_is_finished(
     await asyncio.sleep(0.05)
     assert term(leader) == 1
     monkeypatch.setattr(type(leader.cluster), "format", 3)
-    await until(lambda: term(leader) == 2)
+    await eventually(lambda: term(leader) == 2)
 
 
 async def test_a_standby_reads_values_encrypted_with_the_new_key(leader: Any, standby: Any) -> None:
@@ -196,7 +190,7 @@ async def test_an_idle_standby_picks_up_new_keys(leader: Any, standby: Any, monk
     standby.core._loader._watching.cancel()
     standby.core._loader._watching = asyncio.create_task(standby.core._loader._watch())
     await leader.call("POST", "sys/rotate")
-    await until(lambda: term(standby) == 2)
+    await eventually(lambda: term(standby) == 2)
 
 
 async def test_a_key_upgrade_record_stays_until_every_server_has_the_key(
@@ -217,7 +211,7 @@ async def test_a_key_upgrade_record_stays_until_every_server_has_the_key(
 
 
 async def test_a_rotation_that_cannot_be_stored_changes_nothing(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    await until(lambda: leader.core._unsealed_state.barrier.has_reserved_uses)
+    await eventually(lambda: leader.core._unsealed_state.barrier.has_reserved_uses)
     with monkeypatch.context() as patch:
 
         async def fail(*_: Any) -> None:

@@ -14,6 +14,7 @@ import pytest
 from holdfast.storage.database import Database
 from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.types import ABSENT, NoSpace, OutcomeUnknown, TakenOver, Unavailable
+from tests.polling import eventually
 from tests.postgres import Postgres
 from tests.stores import value_of
 
@@ -60,12 +61,10 @@ async def test_a_restart_of_the_database_under_load_loses_and_doubles_nothing(
     reading = [asyncio.create_task(read()) for _ in range(8)]
     for _ in range(3):
         before = acknowledged
-        while acknowledged < before + 20:
-            await asyncio.sleep(0.01)
+        await eventually(lambda before=before: acknowledged >= before + 20, 60)
         await asyncio.to_thread(own.restart, how)
     before = acknowledged
-    while acknowledged < before + 20:
-        await asyncio.sleep(0.01)
+    await eventually(lambda: acknowledged >= before + 20, 60)
     ended = True
     await asyncio.gather(counting, *reading)
     assert int(await value_of(storage, "counter")) == acknowledged

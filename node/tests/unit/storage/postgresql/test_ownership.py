@@ -16,9 +16,9 @@ from holdfast.storage.postgresql.election import Election
 from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.postgresql.table import PostgresTable
 from holdfast.storage.types import ABSENT, NotLeader, OutcomeUnknown, TakenOver, Unavailable
+from tests.polling import eventually
 from tests.postgres import Postgres
 from tests.stores import value_of
-from tests.unit.storage.conftest import until
 
 from .conftest import database, run
 
@@ -275,15 +275,15 @@ async def test_a_lock_with_a_hung_connection_is_checked_on_another_connection(po
     await election.start()
     try:
         election.set_eligible(True)
-        await until(election.is_leader)
+        await eventually(election.is_leader)
         assert election._connection is not None
         session = election._connection.info.backend_pid
         os.kill(session, signal.SIGSTOP)
         try:
-            await until(
+            await eventually(
                 lambda: election._connection is not None and election._connection.info.backend_pid != session, 60
             )
-            await until(election.is_leader, 60)
+            await eventually(election.is_leader, 60)
         finally:
             os.kill(session, signal.SIGCONT)
     finally:
@@ -300,7 +300,7 @@ async def test_a_lock_from_before_the_databases_clock_was_set_back(postgres: Pos
     try:
         await one.start()
         one.set_eligible(True)
-        await until(one.is_leader)
+        await eventually(one.is_leader)
         await one.stop()
         async with await psycopg.AsyncConnection.connect(postgres.url(), autocommit=True) as connection:
             await connection.execute(
@@ -310,7 +310,7 @@ async def test_a_lock_from_before_the_databases_clock_was_set_back(postgres: Pos
             )
         await two.start()
         two.set_eligible(True)
-        await until(two.is_leader, 30)
+        await eventually(two.is_leader, 30)
     finally:
         await two.stop()
         await table.close()
