@@ -12,7 +12,7 @@ from pathlib import Path
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509.oid import NameOID
 
@@ -62,6 +62,20 @@ def chain(directory: Path) -> tuple[Issued, Issued, Issued]:
     root = issue(directory, "root", ca=True)
     middle = issue(directory, "middle", root, ca=True)
     return root, middle, issue(directory, "server", middle)
+
+
+def signing_request(subject: str = "CN=a.test", *extensions: x509.ExtensionType) -> str:
+    """Return a CSR in PEM for a new P-256 key."""
+    builder = x509.CertificateSigningRequestBuilder(x509.Name.from_rfc4514_string(subject))
+    for extension in extensions:
+        builder = builder.add_extension(extension, critical=False)
+    request = builder.sign(ec.generate_private_key(ec.SECP256R1()), hashes.SHA256())
+    return request.public_bytes(Encoding.PEM).decode()
+
+
+def rsa_public_key(bits: int, exponent: int = 65537) -> rsa.RSAPublicKey:
+    """Return a public key of any size at no cost. It has no private key."""
+    return rsa.RSAPublicNumbers(exponent, 2**bits - 1).public_key()
 
 
 def serving(issued: Issued) -> ssl.SSLContext:

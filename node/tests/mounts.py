@@ -28,6 +28,13 @@ class Mounted:
         await node.done("POST", f"sys/mounts/{kind}", {"type": kind})
         return cls(node, kind)
 
+    async def tune(self, **settings: Any) -> None:
+        await self.node.done("POST", f"sys/mounts/{self._kind}/tune", settings)
+
+    async def status(self, method: str, path: str, /, token: str | None = None, **body: Any) -> int:
+        status, _ = await self.node.call(method, f"{self._kind}/{path}", body, token)
+        return status
+
     async def write(self, path: str, /, **body: Any) -> Any:
         return (await self.node.done("POST", f"{self._kind}/{path}", body) or {}).get("data")
 

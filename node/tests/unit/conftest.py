@@ -32,6 +32,7 @@ from tests.fake_raft import FakeCluster, RaftStorage
 from tests.pocket import PocketSettings
 
 LOGGER = logging.getLogger("holdfast.test")
+NOW = 1_900_000_000  # The Unix time of `frozen_clocks`.
 
 
 _VERBS = {
@@ -279,3 +280,10 @@ def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
     monkeypatch.setattr(time, "time", lambda: wall() + made.passed + made.leapt)
     monkeypatch.setattr(clock, "now", lambda: other() + made.passed)
     return made
+
+
+@pytest.fixture
+def frozen_clocks(clocks: Clocks, monkeypatch: pytest.MonkeyPatch) -> Clocks:
+    """Stop the wall clock at NOW, so that lifetimes are exact. Set `passed` to move it."""
+    monkeypatch.setattr(time, "time", lambda: NOW + clocks.passed)
+    return clocks

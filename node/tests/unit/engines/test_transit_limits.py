@@ -1,0 +1,227 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each limit of the transit engine, on both sides of its boundary and where no other limit applies."""
+
+from __future__ import annotations
+
+import base64
+from typing import Any
+
+import pytest
+
+from tests.mounts import Mounted
+
+pytestmark = pytest.mark.usefixtures("frozen_clocks")
+
+DATA = "c2VjcmV0"
+AES, ECDSA, RSA = "aes256-gcm96", "ecdsa-p256", "rsa-2048"
+MIB = 1 << 20
+
+
+def zeros(count: int) -> str:
+    return base64.b64encode(bytes(count)).decode()
+
+
+@pytest.fixture
+async def transit(leader: Any) -> Mounted:
+    return await Mounted.new(leader, "transit")
+
+
+async def create_four_versions(transit: Mounted, key_type: str = AES, **settings: Any) -> None:
+    await transit.write("keys/app", type=key_type)
+    for _ in range(3):
+        await transit.write("keys/app/rotate")
+    await transit.write("keys/app/config", **settings)
+
+
+@pytest.mark.parametrize("minimum", ["min_encryption_version", "min_decryption_version"])
+@pytest.mark.parametrize(
+    ("operation", "result"),
+    [
+        ("encrypt", "ciphertext"),
+        ("rewrap", "ciphertext"),
+        ("datakey/wrapped", "ciphertext"),
+        ("hmac", "hmac"),
+        ("sign", "signature"),
+    ],
+)
+async def test_versions_that_may_write(transit: Mounted, minimum: str, operation: str, result: str) -> None:
+    await create_four_versions(transit, ECDSA if operation == "sign" else AES, **{minimum: 3})
+    body = {"plaintext": DATA, "input": DATA}
+    if operation == "rewrap":
+        body = {"ciphertext": (await transit.write("encrypt/app", plaintext=DATA))["ciphertext"]}
+    for requested, used in ((0, 4), (3, 3), (4, 4)):
+        response = await transit.write(f"{operation}/app", **body, key_version=requested)
+        assert response[result].startswith(f"vault:v{used}:")
+    for requested in (2, 5):
+        assert "from 3 to 4" in await transit.refusal(f"{operation}/app", **body, key_version=requested)
+
+
+async def test_each_entry_of_a_batch_keeps_to_the_minimum_version(transit: Mounted) -> None:
+    await create_four_versions(transit, min_encryption_version=3)
+    batch = [{"plaintext": DATA, "key_version": version} for version in (2, 3)]
+    response = await transit.write("encrypt/app", batch_input=batch, partial_failure_response_code=200)
+    assert [result.get("key_version") for result in response["batch_results"]] == [None, 3]
+
+
+@pytest.mark.parametrize(
+    ("key_type", "writer", "field", "reader"),
+    [
+        (AES, "encrypt", "ciphertext", "decrypt"),
+        (AES, "encrypt", "ciphertext", "rewrap"),
+        (AES, "hmac", "hmac", "verify"),
+        (ECDSA, "sign", "signature", "verify"),
+    ],
+)
+async def test_versions_that_may_read(transit: Mounted, key_type: str, writer: str, field: str, reader: str) -> None:
+    await create_four_versions(transit, key_type)
+    value = (await transit.write(f"{writer}/app", plaintext=DATA, input=DATA, key_version=2))[field]
+    path, body = f"{reader}/app", {"input": DATA, field: value}
+    await transit.write("keys/app/config", min_decryption_version=2, min_encryption_version=4)
+    assert (await transit.write(path, **body)).get("valid", True)
+    if reader == "verify":
+        assert await transit.write(path, **body | {"input": zeros(6)}) == {"valid": False}
+    await transit.write("keys/app/config", min_decryption_version=3)
+    assert "too old" in await transit.refusal(path, **body)
+    assert "too new" in await transit.refusal(path, **body | {field: value.replace(":v2:", ":v5:")})
+
+
+@pytest.mark.parametrize(
+    ("settings", "path", "field", "accepted", "refused"),
+    [
+        ({}, "config", "min_decryption_version", 4, 5),
+        ({}, "config", "min_encryption_version", 4, 5),
+        ({"min_decryption_version": 3}, "config", "min_encryption_version", 3, 2),
+        ({"min_decryption_version": 3}, "config", "min_encryption_version", 0, 1),
+        ({"min_encryption_version": 2}, "config", "min_decryption_version", 2, 3),
+        ({}, "config", "auto_rotate_period", 3600, 3599),
+        ({}, "config", "auto_rotate_period", 0, 1),
+        ({"min_decryption_version": 2, "min_encryption_version": 4}, "trim", "min_available_version", 2, 3),
+        ({"min_decryption_version": 3, "min_encryption_version": 4}, "trim", "min_available_version", 2, 1),
+    ],
+)
+async def test_setting(transit: Mounted, settings: dict, path: str, field: str, accepted: int, refused: int) -> None:
+    await create_four_versions(transit, **settings)
+    await transit.write(f"keys/app/{path}", **{field: accepted})
+    assert field in await transit.refusal(f"keys/app/{path}", **{field: refused})
+    assert (await transit.read("keys/app"))[field] == accepted
+
+
+async def test_trimming_needs_both_minimums_and_is_final(transit: Mounted) -> None:
+    await create_four_versions(transit, min_decryption_version=3)
+    assert "min_encryption_version" in await transit.refusal("keys/app/trim", min_available_version=2)
+    await transit.write("keys/app/config", min_encryption_version=3)
+    await transit.write("keys/app/trim", min_available_version=2)
+    await transit.write("keys/app/config", min_decryption_version=2)
+    assert "from 2 to 4" in await transit.refusal("keys/app/config", min_decryption_version=1)
+
+
+@pytest.mark.parametrize(
+    ("key_type", "method", "path", "needed"),
+    [
+        (AES, "GET", "export/encryption-key", "exportable"),
+        (AES, "GET", "export/hmac-key", "exportable"),
+        (ECDSA, "GET", "export/signing-key", "exportable"),
+        (AES, "GET", "backup", "exportable"),
+        (AES, "GET", "backup", "allow_plaintext_backup"),
+        (AES, "DELETE", "keys", "deletion_allowed"),
+    ],
+)
+async def test_permission(transit: Mounted, key_type: str, method: str, path: str, needed: str) -> None:
+    other_flags = {"exportable", "allow_plaintext_backup", "deletion_allowed"} - {needed}
+    await create_four_versions(transit, key_type, **dict.fromkeys(other_flags, True))
+    assert await transit.status(method, f"{path}/app") == (500 if path == "backup" else 400)
+    await transit.write("keys/app/config", **{needed: True})
+    assert await transit.status(method, f"{path}/app") in (200, 204)
+
+
+async def test_only_the_permission_to_delete_can_be_withdrawn(transit: Mounted) -> None:
+    flags = ("exportable", "allow_plaintext_backup", "deletion_allowed")
+    await create_four_versions(transit, **dict.fromkeys(flags, True))
+    settings = await transit.write("keys/app/config", **dict.fromkeys(flags, False))
+    assert [settings[flag] for flag in flags] == [True, True, False]
+
+
+async def test_retired_versions_are_not_exported(transit: Mounted) -> None:
+    await create_four_versions(transit, ECDSA, min_decryption_version=3)
+    assert list((await transit.read("export/public-key/app"))["keys"]) == ["3", "4"]
+    for version, status in ((2, 400), (3, 200), (4, 200), (5, 400)):
+        assert await transit.status("GET", f"export/public-key/app/{version}") == status
+
+
+async def test_a_restore_keeps_the_limits_and_needs_force_to_replace_a_key(transit: Mounted) -> None:
+    limits = {"min_decryption_version": 2, "min_encryption_version": 3}
+    await create_four_versions(transit, exportable=True, allow_plaintext_backup=True, **limits)
+    original, backup = await transit.read("keys/app"), await transit.read("backup/app")
+    rotated = await transit.write("keys/app/rotate")
+    assert await transit.status("POST", "restore", **backup) == 500
+    assert await transit.read("keys/app") == rotated
+    await transit.write("restore", **backup, force=True)
+    assert await transit.read("keys/app") == original
+
+
+@pytest.mark.parametrize(
+    ("key_type", "encrypting", "signing"), [(AES, 200, 400), (ECDSA, 400, 200), ("ed25519", 400, 200)]
+)
+async def test_uses_of_a_key_type(transit: Mounted, key_type: str, encrypting: int, signing: int) -> None:
+    await transit.write("keys/app", type=key_type, exportable=True)
+    assert await transit.status("POST", "encrypt/app", plaintext=DATA) == encrypting
+    assert await transit.status("GET", "export/encryption-key/app") == encrypting
+    assert await transit.status("POST", "sign/app", input=DATA) == signing
+    assert await transit.status("GET", "export/signing-key/app") == signing
+    assert await transit.status("GET", "export/public-key/app") == signing
+
+
+FIELD_LIMITS = {
+    AES: [
+        ("encrypt/app", "plaintext", zeros(MIB), zeros(MIB + 1)),
+        ("hmac/app", "batch_input", [{}] * 1000, [{}] * 1001),
+        ("hmac/app", "batch_input", [{}], []),
+        ("datakey/wrapped/app", "bits", 128, 64),
+        ("datakey/wrapped/app", "bits", 512, 1024),
+        ("random", "bytes", 1, 0),
+        ("random", "bytes", 131_072, 131_073),
+        ("hash", "format", "base64", "raw"),
+        ("keys/new", "key_size", 0, 32),
+    ],
+    RSA: [
+        ("encrypt/app", "plaintext", zeros(190), zeros(191)),
+        ("encrypt/app", "associated_data", "", DATA),
+        ("encrypt/app", "padding_scheme", "oaep", "none"),
+        ("sign/app", "salt_length", "222", "223"),
+        ("sign/app", "signature_algorithm", "pkcs1v15", "none"),
+        ("sign/app", "marshaling_algorithm", "jws", "none"),
+        ("sign/app", "prehashed", False, True),
+    ],
+}
+
+
+@pytest.mark.parametrize("key_type", FIELD_LIMITS)
+async def test_request_fields(transit: Mounted, key_type: str) -> None:
+    await transit.write("keys/app", type=key_type)
+    body = {"plaintext": DATA, "input": DATA}
+    for path, field, accepted, refused in FIELD_LIMITS[key_type]:
+        await transit.write(path, **body | {field: accepted})
+        assert field in await transit.refusal(path, **body | {field: refused})
+
+
+async def test_status_of_a_partial_failure(transit: Mounted) -> None:
+    batch = [{"plaintext": DATA}, {"plaintext": "!"}]
+    for code, status in ((199, 400), (200, 200), (204, 400), (304, 400), (599, 599), (600, 400)):
+        assert (
+            await transit.status("POST", "encrypt/app", batch_input=batch, partial_failure_response_code=code) == status
+        )
+    assert await transit.status("POST", "encrypt/app", batch_input=batch[1:], partial_failure_response_code=200) == 400
+
+
+async def test_decryption_needs_the_same_associated_data(transit: Mounted) -> None:
+    encrypted = await transit.write("encrypt/app", plaintext=DATA, associated_data=DATA)
+    for associated_data, status in ((DATA, 200), (zeros(6), 400), ("", 400)):
+        assert await transit.status("POST", "decrypt/app", **encrypted, associated_data=associated_data) == status
+
+
+@pytest.mark.parametrize(("period", "age", "latest"), [(3600, 3599, 1), (3600, 3600, 2), (0, 3600, 1)])
+async def test_automatic_rotation(transit: Mounted, frozen_clocks: Any, period: int, age: int, latest: int) -> None:
+    await transit.write("keys/app", auto_rotate_period=period)
+    frozen_clocks.passed = age
+    await transit.node.core.unsealed().mounts.periodic()
+    assert (await transit.read("keys/app"))["latest_version"] == latest
