@@ -187,6 +187,19 @@ async def test_an_abandoned_request_is_cancelled(pair: Pair) -> None:
     await eventually(lambda: download.ended == ["closed"])
 
 
+@pytest.mark.parametrize("pieces", [5, 10_000], ids=["sent whole", "stuck in the socket"])
+async def test_a_request_is_cancelled_although_its_body_is_not_being_read(pair: Pair, pieces: int) -> None:
+    leader, two = pair
+    handler, upload = Log(), Log()
+    leader.high_availability.on_forward(handler.never)
+    request = asyncio.create_task(two.high_availability.forward(b"", upload.body(pieces), None))
+    await eventually(lambda: handler.pieces)
+    await settled(lambda: upload.pieces)
+    assert not handler.ended
+    request.cancel()
+    await eventually(lambda: handler.ended == ["cancelled"])
+
+
 async def test_a_body_that_breaks_off_ends_the_request_with_its_own_error(pair: Pair) -> None:
     leader, two = pair
     log = Log()

@@ -4,7 +4,10 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import socket
 import ssl
+import struct
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable
 
@@ -25,6 +28,7 @@ from holdfast.consensus.transport.streams import (
 _HELLO_TIMEOUT_S = 3.0  # time allowed from the end of the TLS handshake to the peer's hello
 _MAX_CONCURRENT_DIALS = 4  # concurrent dials; on a busy machine, many at once would all time out
 _IDLE_TIMEOUT_S = 30.0  # how long an idle connection is kept
+_RESET_ON_CLOSE = struct.pack("ii", 1, 0)  # SO_LINGER, with a timeout of 0
 
 
 class ResponseBody:
@@ -70,6 +74,11 @@ class ClientConnection(StreamConnection):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Check the name in the peer's certificate and request a stream connection."""
         super().connection_made(transport)
+        raw_socket = transport.get_extra_info("socket")
+        if raw_socket is not None:
+            # Closing cancels the request. An orderly close would wait behind a body that the peer is not reading.
+            with contextlib.suppress(OSError):
+                raw_socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_ON_CLOSE)
         names = common_names(transport)
         if names != [self.peer]:
             self.fail(

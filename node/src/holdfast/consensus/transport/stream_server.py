@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import select
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from typing import Any
 
@@ -120,13 +121,25 @@ class _ServerConnection(StreamConnection):
         self.put(frames.FORWARD)
 
     def stale(self, now: float) -> bool:
-        """Return whether the connection is stalled, idle or expired, and should be closed."""
+        """Return whether the connection is stalled, abandoned, idle or expired, and should be closed."""
         return (
             self.overdue(now)
+            or self._abandoned()
             or now > self.until
             or (self.idle_since is not None and now - self.idle_since > _IDLE_TIMEOUT_S)
             or (self._answered is not None and now - self._answered > _DRAIN_TIMEOUT_S)
         )
+
+    def _abandoned(self) -> bool:
+        """Return whether the client has hung up while reading is paused. The event loop does not report that."""
+        if not self._reading_paused:
+            return False
+        raw_socket = self.transport.get_extra_info("socket")
+        if raw_socket is None or raw_socket.fileno() < 0:
+            return False
+        poller = select.poll()
+        poller.register(raw_socket.fileno(), select.POLLRDHUP)
+        return bool(poller.poll(0))
 
     def on_frame(self, kind: int, payload: bytes) -> None:
         """Handle a frame of a request. Raises WireError for an invalid one."""
