@@ -34,7 +34,8 @@ class Issued:
 def issue(directory: Path, name: str, issuer: Issued | None = None, *, ca: bool = False, hours: float = 1) -> Issued:
     """Issue a certificate that expires in `hours`, self-signed if there is no `issuer`.
 
-    `name` names the subject and the files.
+    `name` names the subject and the files. Like many private certificates, it has no key identifiers, which Python's
+    default context requires since 3.13. The server must accept it all the same.
     """
     private = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])

@@ -313,6 +313,8 @@ def _context(settings: Settings) -> ssl.SSLContext:
     context: ssl.SSLContext = create_urllib3_context(cert_reqs=ssl.CERT_REQUIRED if settings.validate_certs else ssl.CERT_NONE)
     if settings.validate_certs:
         context.verify_flags |= _tls.PARTIAL_CHAIN
+        # From Python 3.13 on, urllib3 would refuse certificates that Go accepts, such as those of a CA without a key usage.
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         _tls.trust(context, settings.ca_cert, settings.ca_path, otherwise=_bundle)
     if settings.client_cert:
         _tls.identify(context, settings.client_cert, settings.client_key)

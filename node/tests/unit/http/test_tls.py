@@ -14,6 +14,7 @@ import pytest
 import uvloop
 
 from holdfast.cli import client as cli
+from holdfast.cli import dev
 from holdfast.discovery import kubeconfig
 from holdfast.http.listener import Listener
 from holdfast.http.tls import server_context
@@ -49,10 +50,17 @@ def test_clients_of_an_intermediate_ca(tmp_path: Path) -> None:
             tls_require_and_verify_client_cert=True,
         )
     )
-    client = ssl.create_default_context(cafile=str(middle.cert))
-    client.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    client = TlsMaterial(ca=middle.pem).context()
     client.load_cert_chain(server.cert, server.key)
     assert shake_hands(client, context).version() == "TLSv1.3"
+
+
+def test_the_dev_certificate_passes_strict_verification(tmp_path: Path) -> None:
+    """Python verifies strictly by default since 3.13."""
+    certificate, key = dev.certificate(tmp_path, "127.0.0.1")
+    client = ssl.create_default_context(cafile=certificate)
+    client.verify_flags |= ssl.VERIFY_X509_STRICT
+    assert shake_hands(client, server_context(Listener(tls_cert_file=certificate, tls_key_file=key))).version()
 
 
 def _exchange(port: int, context: ssl.SSLContext | None, request: bytes) -> bytes:

@@ -9,6 +9,7 @@ import pathlib
 import socket
 import socketserver
 import ssl
+import subprocess
 import threading
 import typing as t
 
@@ -181,3 +182,18 @@ def test_partial_chains_work_before_python_3_10(monkeypatch: pytest.MonkeyPatch)
     older = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(older)
     assert named == older.PARTIAL_CHAIN
+
+
+def test_a_certificate_need_not_pass_strict_verification(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A plain `openssl req -x509` makes a CA without a key usage, which Python refuses by default since 3.13."""
+    create = "openssl req -x509 -nodes -newkey ed25519"
+    for options in (
+        "-subj /CN=ca -keyout ca.key -out ca.pem",
+        "-subj /CN=n1 -keyout server.key -out server.pem -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1",
+    ):
+        subprocess.run(f"{create} {options}".split(), cwd=tmp_path, check=True, capture_output=True)
+    strict_context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    strict_context.verify_flags |= ssl.VERIFY_X509_STRICT
+    monkeypatch.setattr("urllib3.util.ssl_.create_urllib3_context", lambda **options: strict_context)
+    lab.tls = tmp_path
+    assert answers(lab.node("n1").url, ca_cert=str(tmp_path / "ca.pem"))
