@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The markers `root` and `postgres`, and the database for the latter. All markers are described in pyproject.toml."""
+"""Settings and fixtures for all of the server's tests. The markers are described in pyproject.toml."""
 
 from __future__ import annotations
 
@@ -9,11 +9,14 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests.integration.harness import Server
 from tests.postgres import Postgres, programs
 
 # Hypothesis fails a test whose inputs or examples take long. That depends on the machine's load.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("untimed")
+
+Server.forks = True
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
@@ -31,3 +34,9 @@ def postgres() -> Iterator[Postgres]:
     found = Postgres()
     yield found
     found.close()
+
+
+@pytest.fixture
+def new_interpreters(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Start each server and command as a user would, instead of forking it."""
+    monkeypatch.setattr(Server, "forks", False)

@@ -21,12 +21,15 @@ _OFFLINE = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE lo
 @contextlib.contextmanager
 def chromium() -> Iterator[Browser]:
     """Run the system's Chromium, or skip the test if there is none."""
-    program = shutil.which("chromium")
+    # The headless shell builds no browser window around each tab, which saves most of the CPU time.
+    program = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     if program is None:
         pytest.skip("chromium is not installed")
     expect.set_options(timeout=WAIT_MS)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=program, args=[_OFFLINE, "--no-proxy-server"])
+        browser = playwright.chromium.launch(
+            executable_path=program, args=[_OFFLINE, "--no-proxy-server", "--disable-gpu"]
+        )
         yield browser
         browser.close()
 

@@ -83,6 +83,8 @@ class Network:
 class FarServer(Server):
     """A server in a namespace of its own."""
 
+    forks = False  # It inherits the namespace from the thread that starts it.
+
     def __init__(self, folder: Path, node_id: str, network: Network, tls: tuple[Path, Path] | None = None) -> None:
         super().__init__(folder, node_id, None, tls)
         self._namespace = network.names[node_id]

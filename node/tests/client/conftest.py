@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import subprocess
-import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.client.ways import WAYS, Cluster, Way, filled
-from tests.integration.harness import Server, environment
+from tests.integration.harness import Server, environment, run_command
 
 
 @dataclass
@@ -22,15 +21,7 @@ class Cli:
     environ: dict[str, str] = field(default_factory=environment)
 
     def __call__(self, *arguments: str, stdin: str = "", **environ: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(
-            [sys.executable, "-m", "holdfast", *arguments],
-            input=stdin,
-            env=self.environ | environ,
-            capture_output=True,
-            text=True,
-            timeout=30,
-            check=False,
-        )
+        return run_command(arguments, self.environ | environ, stdin)
 
 
 @pytest.fixture

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.slow
 FIXTURE = Path(__file__).parents[1] / "fixtures" / "openbao-2.6.2.snap"
 
 
+@pytest.mark.usefixtures("new_interpreters")
 def test_init_unseal_status_seal(cli: Any) -> None:
     assert json.loads(cli("operator", "init", "-status", "-format=json").stdout)["Initialized"] is False
     before = cli("operator", "init", "-status")
@@ -243,6 +244,7 @@ def test_standard_input_can_be_used_only_once(cli: Any) -> None:
         assert "standard input is closed" in closed.stderr
 
 
+@pytest.mark.usefixtures("new_interpreters")
 def test_arguments_that_are_not_valid_text(cli: Any) -> None:
     path = cli("write", b"secret/\xff", "a=1")
     assert (path.returncode, path.stderr.count("\n")) == (1, 1)

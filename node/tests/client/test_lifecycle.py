@@ -74,6 +74,7 @@ def peer(address: str, **limits: Any) -> tuple[str, str]:
         return str(secure.version()), str(subject.get_attributes_for_oid(NameOID.COMMON_NAME)[0].value)
 
 
+@pytest.mark.usefixtures("new_interpreters")
 def test_sigterm(start_server: Callable[..., Any], tmp_path: Path) -> None:
     pid_file = tmp_path / "pid"
     server = start_server(PLAIN + f'pid_file = "{pid_file}"\n')
@@ -226,6 +227,7 @@ def test_dev_server(start_server: Callable[..., Any]) -> None:
         assert answer.headers["content-type"].startswith("text/html")
 
 
+@pytest.mark.usefixtures("new_interpreters")
 def test_dev_server_with_tls(start_server: Callable[..., Any], cli: Any) -> None:
     server = start_server("", "-dev-tls", "-dev-listen-address=127.0.0.1:0")
     ca_cert = server.expect_output("export BAO_CACERT='([^']+)'")[1]
@@ -246,6 +248,7 @@ def test_dev_server_with_tls(start_server: Callable[..., Any], cli: Any) -> None
         ),
     ],
 )
+@pytest.mark.usefixtures("new_interpreters")
 def test_bad_configuration_touches_nothing(tmp_path: Path, text: str, message: str) -> None:
     config = tmp_path / "server.hcl"
     config.write_text(text.replace("DIR", str(tmp_path)), encoding="utf-8")

@@ -171,6 +171,7 @@ def test_cluster(cluster: Cluster, tmp_path: Path) -> None:
         assert not any(key in server.output() for key in cluster.keys)
 
 
+@pytest.mark.usefixtures("new_interpreters")
 def test_second_process_on_one_data_directory(start_server: Callable[..., Server], tmp_path: Path) -> None:
     ports = free_ports(4)
     data = tmp_path / "data"

@@ -9,22 +9,52 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 import urllib3
 
 from holdfast.eventloop import watchdog
+from tests.integration.forked import ForkedProcess, can_fork
 from tests.polling import wait_for
 from tests.ports import free_ports
 
 SOURCE = Path(__file__).parents[2] / "src"
+HOLDFAST = [sys.executable, "-m", "holdfast"]
 
 
 def environment(**extra_variables: str) -> dict[str, str]:
     """Return the environment for a server or a command, without inherited BAO_* and VAULT_* variables."""
     inherited = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))}
     return inherited | {"PYTHONPATH": f"{SOURCE}:{SOURCE.parent}"} | extra_variables
+
+
+def _spawn(
+    program: list[str], arguments: Sequence[str], variables: dict[str, str], streams: Sequence[Path], forks: bool
+) -> subprocess.Popen[bytes] | ForkedProcess:
+    """Start a process. `streams` has the files for its standard input, output and error."""
+    with streams[0].open("rb") as stdin, streams[1].open("ab") as stdout, streams[2].open("ab") as stderr:
+        if forks and program == HOLDFAST and can_fork(variables, environment()):
+            return ForkedProcess(arguments, variables, streams)
+        return subprocess.Popen([*program, *arguments], stdin=stdin, stdout=stdout, stderr=stderr, env=variables)
+
+
+def run_command(
+    arguments: Sequence[str], variables: dict[str, str], stdin: str = ""
+) -> subprocess.CompletedProcess[str]:
+    """Run `holdfast ARGUMENTS` in the environment `variables`, and return its status and output."""
+    with tempfile.TemporaryDirectory() as folder:
+        streams = [Path(folder, name) for name in ("stdin", "stdout", "stderr")]
+        streams[0].write_text(stdin, encoding="utf-8")
+        process = _spawn(HOLDFAST, arguments, variables, streams, Server.forks)
+        try:
+            status = process.wait(120)
+        finally:
+            process.kill()
+        stdout, stderr = (path.read_text(encoding="utf-8") for path in streams[1:])
+    return subprocess.CompletedProcess(arguments, status, stdout, stderr)
 
 
 class Answer:
@@ -69,7 +99,8 @@ def held() -> list[str]:
 class Server:
     """One holdfast process, or one of another `program` that takes the same command and configuration."""
 
-    program = [sys.executable, "-m", "holdfast"]  # noqa: RUF012
+    program = HOLDFAST
+    forks = False  # The tests switch this on (forked.py). Benchmarks measure new interpreters.
 
     def __init__(
         self, folder: Path, node_id: str, data: Path | None = None, tls: tuple[Path, Path] | None = None
@@ -80,7 +111,7 @@ class Server:
         folder.mkdir(parents=True, exist_ok=True)
         self.api_port, self.cluster_port = free_ports(2)
         self.address = f"{'https' if tls else 'http'}://127.0.0.1:{self.api_port}"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: subprocess.Popen[bytes] | ForkedProcess | None = None
         self.token = ""
         self.environment: dict[str, str] = {}  # beside this process's own
         self.wrapper: list[str] = []  # a command that runs the server's, given as its arguments
@@ -111,18 +142,13 @@ class Server:
         """Start the process, with `flags` or else with its configuration file. It may end by itself."""
         flags = flags or (f"-config={self.config}",)
         LOGS.setdefault(self.log, 0)
-        with self.log.open("ab") as log:
-            self.process = subprocess.Popen(
-                [*self.wrapper, *self.program, "server", *flags],
-                stdout=log,
-                stderr=log,
-                env=environment(**self.environment),
-            )
+        program = [*self.wrapper, *self.program]
+        streams = (Path(os.devnull), self.log, self.log)
+        self.process = _spawn(program, ["server", *flags], environment(**self.environment), streams, self.forks)
 
     def recover(self, *flags: str) -> subprocess.CompletedProcess[str]:
         """Run `operator raft recover` with this server's configuration."""
-        command = [*self.program, "operator", "raft", "recover", f"-config={self.config}", *flags]
-        return subprocess.run(command, env=environment(), capture_output=True, text=True, timeout=120, check=False)
+        return run_command(["operator", "raft", "recover", f"-config={self.config}", *flags], environment())
 
     def start(self) -> None:
         self.launch()

@@ -22,7 +22,10 @@ from holdfast.storage.inmem import InmemStorage
 from tests.integration.harness import LocalCluster, Server
 from tests.polling import wait_for
 
-pytestmark = pytest.mark.root(reason="only root may read the memory of a server")
+pytestmark = [
+    pytest.mark.root(reason="only root may read the memory of a server"),
+    pytest.mark.usefixtures("new_interpreters"),
+]
 
 
 def secrets(cluster: LocalCluster, snapshot: bytes) -> dict[str, bytes]:
