@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.fuzz.fuzz TARGET SECONDS` runs coverage-guided fuzzing (atheris) on one target.
+"""`python -m tests.fuzz.fuzz TARGET SECONDS SEED` runs coverage-guided fuzzing (atheris) on one target.
 
 A failing input is saved in the target's corpus. Inputs that only reach new code are kept in .state/attack/ for the next
 run.
@@ -7,6 +7,7 @@ run.
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import importlib
 import random
@@ -23,15 +24,15 @@ CORPUS = HERE / "corpus"
 FOUND = HERE.parents[2] / ".state" / "attack"
 TARGETS = sorted(path.stem for path in (HERE / "targets").glob("[a-z]*.py"))
 LONGEST = 8192  # bytes of an input
-SHORT = 60  # seconds; shorter runs have no time to load the inputs of earlier runs
 PARSERS = [  # instrumented modules; the rest would add seconds to every start
     *(
         f"holdfast.{room}"
         for room in ("cluster.ca", "config", "consensus", "engines", "hcl", "http", "logical", "snapshot", "state")
     ),
-    *(f"holdfast.core.{module}" for module in ("acl", "paths", "policy_hcl")),
+    "holdfast.core.paths",
+    "holdfast.core.policy",
 ]
-WITHOUT_GUIDE = "atheris is not there for this Python or machine: inputs are changed at random, with a fixed seed"
+WITHOUT_GUIDE = "atheris is not there for this Python or machine: inputs are changed at random"
 
 
 def seeds(target: str) -> list[Path]:
@@ -39,7 +40,14 @@ def seeds(target: str) -> list[Path]:
     return sorted((CORPUS / target).iterdir())
 
 
-def guided(target: str, seconds: float) -> None:
+def minimised_inputs(target: str) -> list[bytes]:
+    """Return the inputs that minimise.py has selected from earlier runs. A new target has none."""
+    path = CORPUS / f"{target}.base64"
+    lines = path.read_bytes().splitlines() if path.exists() else []
+    return [base64.b64decode(line) for line in lines]
+
+
+def guided(target: str, seconds: float, seed: int) -> None:
     """Fuzz with atheris, or raise ImportError. libFuzzer exits the process, with status 0 if nothing was found."""
     import atheris
 
@@ -49,14 +57,13 @@ def guided(target: str, seconds: float) -> None:
         f"-max_total_time={max(1, round(seconds))}",
         f"-max_len={LONGEST}",
         f"-artifact_prefix={CORPUS / target}/",
+        f"-seed={seed % 2**32 or 1}",  # libFuzzer has 32 bits, and takes 0 for a random seed
     ]
-    if seconds < SHORT:
-        options.append("-seed=1")  # deterministic inputs, so a new failure is due to a code change
-        options.append(f"-seed_inputs={','.join(map(str, seeds(target)))}")
-    else:
-        found = FOUND / target
-        found.mkdir(parents=True, exist_ok=True)
-        options += [str(found), str(CORPUS / target)]
+    workspace = FOUND / target
+    workspace.mkdir(parents=True, exist_ok=True)
+    for data in minimised_inputs(target):
+        (workspace / hashlib.sha1(data).hexdigest()).write_bytes(data)
+    options += [str(workspace), str(CORPUS / target)]
     limit_memory()
     atheris.Setup([sys.argv[0], *options], timed(module.one))
     atheris.Fuzz()
@@ -75,11 +82,12 @@ def _changed(rng: random.Random, data: bytes, other: bytes) -> bytes:
     return data[:LONGEST]
 
 
-def unguided(target: str, seconds: float) -> None:
+def unguided(target: str, seconds: float, seed: int) -> None:
     """Fuzz with random mutations, without atheris."""
     one: Callable[[bytes], None] = timed(importlib.import_module(f"tests.fuzz.targets.{target}").one)
     limit_memory()
-    rng, known = random.Random(1), [path.read_bytes() for path in seeds(target)]
+    rng = random.Random(seed)
+    known = [path.read_bytes() for path in seeds(target)] + minimised_inputs(target)
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         data = _changed(rng, rng.choice(known), rng.choice(known))
@@ -90,16 +98,16 @@ def unguided(target: str, seconds: float) -> None:
             raise
 
 
-def main(target: str, seconds: str) -> None:
+def main(target: str, seconds: str, seed: str) -> None:
     """Fuzz one target."""
     setup_logging("error", "json")  # refusals are expected
     try:
-        guided(target, float(seconds))
+        guided(target, float(seconds), int(seed))
     except ImportError as error:
         if error.name != "atheris":
             raise
         print(WITHOUT_GUIDE, flush=True)
-        unguided(target, float(seconds))
+        unguided(target, float(seconds), int(seed))
 
 
 if __name__ == "__main__":

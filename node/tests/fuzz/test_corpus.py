@@ -1,24 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Replays of every input that once caused a failure, and a short fuzzing run."""
+"""Replays of every input that once caused a failure or reached new code, and a short run of the fuzzer."""
 
 from __future__ import annotations
 
 import importlib
-import os
+import importlib.util
 import subprocess
 import sys
-import warnings
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from tests.fuzz.fuzz import CORPUS, TARGETS, WITHOUT_GUIDE, seeds
+from tests.fuzz.fuzz import PARSERS, TARGETS, WITHOUT_GUIDE, minimised_inputs, seeds
 from tests.fuzz.limits import timed
+from tests.integration.harness import environment
 
 pytestmark = pytest.mark.slow
 
 NODE = Path(__file__).parents[2]
-SECONDS = 20 / len(TARGETS)
 
 
 @pytest.mark.parametrize("target", TARGETS)
@@ -27,14 +27,22 @@ def test_corpus_inputs_pass(target: str) -> None:
     for path in seeds(target):
         print(path)  # the last one is in the report of a failure
         one(path.read_bytes())
+    for data in minimised_inputs(target):
+        print(data)
+        one(data)
 
 
-@pytest.mark.parametrize("target", TARGETS)
-def test_a_short_fuzzing_run_finds_no_failure(target: str) -> None:
-    command = [sys.executable, "-m", "tests.fuzz.fuzz", target, str(SECONDS)]
-    environment = {**os.environ, "PYTHONPATH": f"{NODE / 'src'}:{NODE}", "PYTHONHASHSEED": "0"}
-    done = subprocess.run(command, cwd=NODE, env=environment, capture_output=True, text=True, errors="replace")
-    output = done.stdout + done.stderr
-    assert done.returncode == 0, f"the input is kept in {CORPUS / target}\n{output[-6000:]}"
-    if WITHOUT_GUIDE in output:
-        warnings.warn(WITHOUT_GUIDE, stacklevel=1)
+def test_the_instrumented_modules_exist() -> None:
+    assert [name for name in PARSERS if importlib.util.find_spec(name) is None] == []
+
+
+def test_two_targets_are_fuzzed_at_once_with_a_given_seed() -> None:
+    def fuzz(target: str) -> subprocess.CompletedProcess[str]:
+        command = [sys.executable, "-m", "tests.fuzz", "1", target]
+        return subprocess.run(command, cwd=NODE, env=environment(HOLDFAST_SEED="4711"), capture_output=True, text=True)
+
+    with ThreadPoolExecutor() as pool:
+        for result in pool.map(fuzz, ("certificates", "policies")):
+            assert result.returncode == 0, result.stdout + result.stderr
+            assert "HOLDFAST_SEED=4711" in result.stdout
+            assert "INFO: Seed: 4711" in result.stdout or WITHOUT_GUIDE in result.stdout
