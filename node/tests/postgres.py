@@ -100,7 +100,7 @@ class Postgres:
             check=False,
             capture_output=True,
             cwd=self.folder,
-            **self._user,  # type: ignore[call-overload]
+            **self._user,
         )
         assert done.returncode == 0, f"{program} failed: {done.stderr.decode(errors='replace')[-2000:]}"
 
@@ -113,7 +113,7 @@ class Postgres:
                     "-c", "ssl=on", "-c", f"ssl_cert_file={self.folder}/server.crt",
                     "-c", f"ssl_key_file={self.folder}/server.key", "-c", self._fsync, "-c", "max_connections=40",
                 ],
-                stdout=log, stderr=log, cwd=self.folder, **self._user,  # type: ignore[call-overload]
+                stdout=log, stderr=log, cwd=self.folder, **self._user,
             )  # fmt: skip
         for _ in range(200):
             done = subprocess.run(

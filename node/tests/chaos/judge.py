@@ -121,7 +121,7 @@ def settle(load: Load, folder: Path, *, lead_each: bool = False) -> None:
     cluster, history = load.cluster, load.history
     wait_for(lambda: cluster.leader(40.0), "there is a leader", 60)
     for server in cluster.servers.values():
-        wait_for(lambda s=server: s.get(f"{LEDGER}/none", timeout=5.0).status == 404, "the server answers", 60)  # type: ignore[misc]
+        wait_for(lambda s=server: s.get(f"{LEDGER}/none", timeout=5.0).status == 404, "the server answers", 60)
     load.read_everything()
     linearizable(history, folder)
     assert history.acknowledged

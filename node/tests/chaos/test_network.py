@@ -113,7 +113,7 @@ def test_a_leader_isolated_while_paused_serves_no_stale_reads(
         for _ in range(rounds(1, 3)):
             load.progress()
             old = cluster.leader()
-            sleep_and_answer(load, old, lambda old=old: alone(cluster, old))  # type: ignore[misc]
+            sleep_and_answer(load, old, lambda old=old: alone(cluster, old))
             steps_down(old)
             cluster.network.heal()
     settle(load, tmp_path)

@@ -31,7 +31,7 @@ async def settle() -> None:
     """Yield to the event loop until all ready tasks have run."""
     for _ in range(TURNS):
         await asyncio.sleep(0)
-        if not _loop._ready:  # type: ignore[attr-defined]
+        if not _loop._ready:
             return
 
 
@@ -54,7 +54,7 @@ class Wire(asyncio.Transport):
                 break
             if isinstance(self._protocol, asyncio.BufferedProtocol):
                 buffer = self._protocol.get_buffer(len(part))
-                buffer[: len(part)] = part  # type: ignore[index]
+                buffer[: len(part)] = part
                 self._protocol.buffer_updated(len(part))
             else:
                 self._protocol.data_received(part)
@@ -66,7 +66,7 @@ class Wire(asyncio.Transport):
         self._protocol = protocol
 
     def get_protocol(self) -> asyncio.BaseProtocol:
-        return self._protocol  # type: ignore[no-any-return]
+        return self._protocol
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
         self.sent += data

@@ -22,8 +22,8 @@ def pack(self: Hello) -> bytes:
 for kind in (t.ReadIndex, t.ReadIndexReply):
     number = codec._NUMBERS.pop(kind)
     del codec._KINDS[number]
-Hello.pack = pack  # type: ignore[method-assign]
-Replica.leader_answers = property(lambda _self: False)  # type: ignore[method-assign, assignment]
+Hello.pack = pack
+Replica.leader_answers = property(lambda _self: False)
 
 if __name__ == "__main__":
     from holdfast.__main__ import main

@@ -62,11 +62,11 @@ def raise_commit(self: Raft, index: int) -> None:
 
 
 codec.encode = encode
-transport.Transport._say_links = say_links  # type: ignore[method-assign]
-TokenEntry.to_bytes = to_bytes  # type: ignore[method-assign]
+transport.Transport._say_links = say_links
+TokenEntry.to_bytes = to_bytes
 replay._apply = apply
 replay.KINDS = range(1, RECORD + 1)
-Raft.raise_commit = raise_commit  # type: ignore[method-assign, assignment]
+Raft.raise_commit = raise_commit
 assert writer.FORMAT == t.BASE
 
 if __name__ == "__main__":

@@ -59,7 +59,7 @@ def open_all(cluster: LocalCluster) -> None:
             for key in cluster.keys[: cluster.threshold]:
                 answer = server.post("sys/unseal", {"key": key, "migrate": status(server)["migration"]})
                 assert answer.status == 200, answer.body
-        wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")  # type: ignore[misc]
+        wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")
 
 
 def by_themselves(cluster: LocalCluster) -> None:
@@ -68,7 +68,7 @@ def by_themselves(cluster: LocalCluster) -> None:
     answer = cluster.leader().get("secret/data/a")
     assert (answer.status, answer.data.get("data")) == (200, {"v": 1}), answer.body
     for server in cluster.servers.values():
-        wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")  # type: ignore[misc]
+        wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")
 
 
 def test_migration_from_shamir_to_a_static_seal_and_seal_key_rotation(make_cluster: Make, tmp_path: Path) -> None:
@@ -92,8 +92,8 @@ def test_migration_from_shamir_to_a_static_seal_and_seal_key_rotation(make_clust
             open_all(cluster)
             assert status(cluster.leader())["migration"] or cluster.leader() is servers[2]
     for server in servers:
-        wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} opens by itself")  # type: ignore[misc]
-        wait_for(lambda server=server: not status(server)["migration"], "the seal is changed")  # type: ignore[misc]
+        wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} opens by itself")
+        wait_for(lambda server=server: not status(server)["migration"], "the seal is changed")
         found = status(server)
         assert (found["type"], found["recovery_seal"], found["t"], found["n"]) == ("static", True, 2, 3)
     by_themselves(cluster)
@@ -145,7 +145,7 @@ def test_auto_unseal_on_other_storage_backends(kind: str, tmp_path: Path, reques
         assert answer.status == 200, answer.body
         for server in servers:
             server.token = answer.json["root_token"]
-            wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")  # type: ignore[misc]
+            wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")
         if group.ha_storage:
             enter(servers[1])
         assert group.leader().post("sys/mounts/secret", {"type": "kv", "options": {"version": "2"}}).status == 204

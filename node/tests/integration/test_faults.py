@@ -316,7 +316,7 @@ def test_a_follower_with_a_full_disk_blocks_no_writes_and_catches_up(
     filler = ballast(small_disk)
     names = [f"f{n}" for n in range(40)]
     for name in names:
-        wait_for(lambda name=name: put(leader, name, name) == 200, "the two others take writes")  # type: ignore[misc]
+        wait_for(lambda name=name: put(leader, name, name) == 200, "the two others take writes")
     assert not follower.ended()
 
     def counted_out() -> bool:
@@ -419,7 +419,7 @@ def test_kills_during_a_restore_leave_the_old_state_or_the_new_one(make_cluster:
         victim.start()
         cluster.unseal(victim)
         now = cluster.leader()
-        wait_for(lambda now=now: now.get("secret/data/r49").status == 200, "the cluster serves")  # type: ignore[misc]
+        wait_for(lambda now=now: now.get("secret/data/r49").status == 200, "the cluster serves")
         assert value_of(now, "marker") in ("later", None)
         assert [value_of(now, f"r{n}") for n in range(50)] == [str(n) for n in range(50)]
         if not victim_leads:
@@ -428,7 +428,7 @@ def test_kills_during_a_restore_leave_the_old_state_or_the_new_one(make_cluster:
     answer = leader.post("sys/storage/raft/snapshot", archive, timeout=60)
     assert answer.status == 204, answer.body
     for server in cluster.servers.values():
-        wait_for(lambda server=server: server.get("secret/data/r0").status == 200, "the server answers")  # type: ignore[misc]
+        wait_for(lambda server=server: server.get("secret/data/r0").status == 200, "the server answers")
         assert value_of(server, "marker") is None
         assert value_of(server, "r49") == "49"
 

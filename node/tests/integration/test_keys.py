@@ -184,7 +184,7 @@ def test_a_cluster_killed_during_a_rekey_unseals_with_the_old_or_new_keys(make_c
             server.start()
         old = cluster.keys[: cluster.threshold]
         for server in cluster.servers.values():
-            wait_for(lambda server=server: opens(server, new[:3]) or opens(server, old), "one of them opens it")  # type: ignore[misc]  # noqa: B023
+            wait_for(lambda server=server: opens(server, new[:3]) or opens(server, old), "one of them opens it")  # noqa: B023
         assert put(cluster.leader(), "a", str(delay)) == 200
         now = cluster.leader().get("sys/seal-status").json["n"]
         assert now == shares or (now == before and answers == [0])
@@ -211,7 +211,7 @@ def test_new_unseal_keys_survive_killing_all_servers_after_the_response(make_clu
             refused += not opens(server, cluster.keys[:3])
         assert refused <= 1
         for server in cluster.servers.values():  # A server that missed the rekey gets it from the others first.
-            wait_for(lambda server=server: opens(server, cluster.keys[:3]), "it accepts the new keys")  # type: ignore[misc]
+            wait_for(lambda server=server: opens(server, cluster.keys[:3]), "it accepts the new keys")
 
 
 def test_restores_between_old_and_new_keys(make_cluster: Make) -> None:
@@ -242,7 +242,7 @@ def test_restores_between_old_and_new_keys(make_cluster: Make) -> None:
     assert (answer.status, said in answer.headers["warning"]) == (204, True)
     cluster.keys, cluster.threshold = new_keys, 3
     for server in cluster.servers.values():
-        wait_for(lambda server=server: server.get("sys/seal-status").json["sealed"], "it has sealed itself")  # type: ignore[misc]
+        wait_for(lambda server=server: server.get("sys/seal-status").json["sealed"], "it has sealed itself")
         cluster.unseal(server)
     assert value_of(cluster.leader(), "today") == "1"
 

@@ -54,7 +54,7 @@ def copies(server: Server, wanted: dict[str, bytes]) -> dict[str, int]:
     folder = Path(f"/proc/{server.process.pid}")
     with (folder / "mem").open("rb", buffering=0) as memory:
         for line in (folder / "maps").read_text().splitlines():
-            start, end, rights = re.match(r"(\w+)-(\w+) (\S+)", line).groups()  # type: ignore[union-attr]
+            start, end, rights = re.match(r"(\w+)-(\w+) (\S+)", line).groups()
             if not rights.startswith("rw") or line.endswith(("[vvar]", "[vsyscall]")):
                 continue
             memory.seek(int(start, 16))

@@ -48,7 +48,7 @@ def test_every_server_gets_a_certificate_of_the_new_authority(make_cluster: Make
 
     servers = list(cluster.servers.values())
     for server in servers:
-        wait_for(lambda server=server: len(authorities(server)) == 1, "the old one is trusted no more")  # type: ignore[misc]
+        wait_for(lambda server=server: len(authorities(server)) == 1, "the old one is trusted no more")
         x509.load_pem_x509_certificate((server.data / "identity" / "node.crt").read_bytes()).verify_directly_issued_by(
             authorities(server)[0]
         )
@@ -81,7 +81,7 @@ def test_rotation_waits_for_an_offline_server(make_cluster: Make) -> None:
     wait_for(lambda: not tls(cluster)["rotating"], "the rotation is over")
     cluster.wait_voters(4)
     for server in cluster.servers.values():
-        wait_for(lambda server=server: len(authorities(server)) == 1, "the old one is trusted no more")  # type: ignore[misc]
+        wait_for(lambda server=server: len(authorities(server)) == 1, "the old one is trusted no more")
 
 
 def test_a_lost_authority_is_replaced(make_cluster: Make) -> None:

@@ -220,7 +220,7 @@ class Chaos:
         """Break and re-establish all connections of a server."""
         for peer, other in list(self.world.nodes.items()):
             if peer != node.id and node.up and other.up:
-                node.run(lambda peer=peer: node.raft.disconnected(peer))  # type: ignore[misc]
+                node.run(lambda peer=peer: node.raft.disconnected(peer))
                 node.connected(peer)
 
     def _cut(self) -> None:

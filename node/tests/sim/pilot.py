@@ -47,7 +47,7 @@ class Pilot:
         self.world.at(self.world.now + _EVERY, self._round)
         for node in list(self.world.nodes.values()):
             if node.up and not node.paused and node.raft.leadership is not None and node.raft.leadership.ready:
-                node.run(lambda node=node: self._tend(node))  # type: ignore[misc]
+                node.run(lambda node=node: self._tend(node))
 
     def _tend(self, node: Node) -> None:
         leading = node.raft.leadership
@@ -59,7 +59,7 @@ class Pilot:
                 self._autopilot, self._since = Autopilot(node.id, _EVERY), node.clock()
             self._autopilot.config = AutopilotConfig(not self.operator.busy, _LOST, self._dead, 1000, 3, _STABLE)
             self._examine(node)
-            _finish(self._autopilot.round(self._replica(node)))  # type: ignore[arg-type]
+            _finish(self._autopilot.round(self._replica(node)))
             for peer, progress in leading.progress.items():
                 since = progress.stable_since
                 if since is not None and since <= self._sick.get(peer, float("-inf")):
@@ -94,7 +94,7 @@ class Pilot:
             self.removed += 1
             self._change(node, lambda old: membership.remove(old, peer))
 
-        return SimpleNamespace(watch=PeerHealth(node.raft, transport), set_role=set_role, remove=remove)  # type: ignore[arg-type]
+        return SimpleNamespace(watch=PeerHealth(node.raft, transport), set_role=set_role, remove=remove)
 
     def _change(self, node: Node, change: Callable[[Configuration], Configuration]) -> None:
         self.world.at(self.world.now, lambda: self.world.change(node, change))

@@ -20,7 +20,7 @@ class Stage:
 
     def __init__(self, seed: int, rng: random.Random, servers: int, **timing: object) -> None:
         self.rng = rng
-        self.world = World(seed, servers, replace(TIMING, **timing))  # type: ignore[arg-type]
+        self.world = World(seed, servers, replace(TIMING, **timing))
         for node in self.world.nodes.values():
             node.rate = rng.uniform(0.98, 1.02)
             node.offset = rng.uniform(0, 1000)

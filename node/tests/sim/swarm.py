@@ -31,4 +31,4 @@ def guests(world: World, operator: Operator, rng: random.Random) -> None:
     for node_id in ("n5", "n6")[: rng.choice([0, 1, 1, 2])]:
         member = Member(node_id, f"{node_id}:1", rng.choice([Role.LEARNER, Role.NON_VOTER]))
         world.add(node_id)
-        world.at(rng.uniform(1.0, 3.0), lambda member=member: operator.admit(member))  # type: ignore[misc]
+        world.at(rng.uniform(1.0, 3.0), lambda member=member: operator.admit(member))

@@ -37,7 +37,7 @@ def test_a_server_that_knows_no_member_grants_no_vote() -> None:
     blank = stage.world.add("n7")
     stage.run(1.0)
     sent: list[t.Message] = []
-    stage.world.drops.append(lambda source, _target, m: source == "n7" and bool(sent.append(m)))  # type: ignore[func-returns-value]
+    stage.world.drops.append(lambda source, _target, m: source == "n7" and bool(sent.append(m)))
     blank.run(lambda: blank.raft.receive("n0", t.PreVote(99, 1000, 98)))
     blank.run(lambda: blank.raft.receive("n0", t.Vote(99, 1000, 98, True)))
     stage.run(0.1)
@@ -305,7 +305,7 @@ def test_leaders_rejected_by_one_server_do_not_trade_leadership_rapidly(seed: in
         assert stage.until(lambda: first.raft.commit >= first.raft.history.latest_index > before, 2)
 
     for name in ("n3", "n4"):
-        change(lambda old, name=name: membership.remove(old, name))  # type: ignore[misc]
+        change(lambda old, name=name: membership.remove(old, name))
     assert stage.until(lambda: world.nodes[behind].raft.commit == first.raft.log.last, 2)
     world.isolate({behind})
     for name in ("n3", "n4"):
@@ -316,8 +316,8 @@ def test_leaders_rejected_by_one_server_do_not_trade_leadership_rapidly(seed: in
         first.raft.leadership.restart(name, first.clock())
         node.lost = ""
         node.start()
-        assert stage.until(lambda node=node: node.raft.applied == first.raft.log.last, 3)  # type: ignore[misc]
-        change(lambda old, name=name: membership.with_role(old, name, Role.VOTER))  # type: ignore[misc]
+        assert stage.until(lambda node=node: node.raft.applied == first.raft.log.last, 3)
+        change(lambda old, name=name: membership.with_role(old, name, Role.VOTER))
     assert stage.hand_over(first, "n4")
     stage.run(0.5)
     term, since = stage.leader.raft.current_term, world.now

@@ -42,7 +42,7 @@ def test_a_leader_asks_a_minimal_quorum_first_and_then_all_voters(servers: int) 
         stage.read(leader)
         assert len(traffic.sent) == needed
         leader.raft.timing.heartbeat = 0.05
-        assert stage.until(lambda before=before: reads(stage) > before, 0.1)  # type: ignore[misc]
+        assert stage.until(lambda before=before: reads(stage) > before, 0.1)
     quick = {target for _, target in traffic.sent[:needed]}
     stage.world.cut({leader.id}, quick)
     before = reads(stage)

@@ -126,7 +126,7 @@ def test_elections_never_reach_the_next_incarnation(caplog: pytest.LogCaptureFix
     stage = Stage(1, random.Random(1), 3)
     world = stage.world
     for node in world.nodes.values():
-        node.run(lambda node=node: node.raft.receive("n9", t.VoteReply(TERMS - 2, False)))  # type: ignore[misc]
+        node.run(lambda node=node: node.raft.receive("n9", t.VoteReply(TERMS - 2, False)))
     assert stage.until(lambda: world.leader() is not None)
     assert stage.leader.raft.current_term == TERMS - 1
     stage.leader.crash()
@@ -149,7 +149,7 @@ def test_a_wiped_server_does_not_lead_with_the_vote_of_its_former_self() -> None
         world.add(name)
         operator.admit(t.Member(name, f"{name}:1", t.Role.LEARNER))
         operator.promote(name)
-        assert stage.until(lambda name=name: name in founder.raft.history.at(founder.raft.commit)[1].voters)  # type: ignore[misc]
+        assert stage.until(lambda name=name: name in founder.raft.history.at(founder.raft.commit)[1].voters)
     operator.rejoin(founder, remove_first=False)
     world.drops.append(
         lambda _source, target, _message: target == "n0" and founder.life > 1 and founder.raft.log.last == 2

@@ -84,7 +84,7 @@ def power_cuts(seed: int, rng: random.Random) -> World:
             leader = world.leader()
             if leader is not None:
                 stage.write(leader, rng.choice([10, 700]))
-            if stage.until(lambda told=told: stage.acknowledged() > told, 0.03):  # type: ignore[misc]
+            if stage.until(lambda told=told: stage.acknowledged() > told, 0.03):
                 break
         for node in world.nodes.values():
             node.crash()

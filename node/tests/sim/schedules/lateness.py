@@ -82,7 +82,7 @@ def newborn_leaders(seed: int, rng: random.Random) -> World:
 
     world.on_leader = begin
     for count in range(1, 4):
-        if not stage.until(lambda count=count: len(born) >= count, 2):  # type: ignore[misc]
+        if not stage.until(lambda count=count: len(born) >= count, 2):
             break
         for _ in range(10):
             for node in (born[-1], *(other for other in world.nodes.values() if other.raft.leader_id == born[-1].id)):

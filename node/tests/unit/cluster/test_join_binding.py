@@ -219,7 +219,7 @@ async def test_an_auto_seal_decrypts_only_its_own_challenge(pocket: Callable[...
     )
     stored = await first.storage.get("core/hsm/barrier-unseal-keys")
     for blob in (made["data"]["challenge"], base64.b64encode(stored.value).decode()):
-        relay = Relay(first, {2: lambda message, blob=blob: message.update(challenge=blob)})  # type: ignore[misc]
+        relay = Relay(first, {2: lambda message, blob=blob: message.update(challenge=blob)})
         status, text = await joined(second, relay, [])
         assert (status, "message authentication failed" in text) == (500, True)
         assert 3 not in relay.seen

@@ -345,7 +345,7 @@ async def test_another_cluster_that_always_answers_first_does_not_keep_a_server_
     right, wrong, node = await pocket("raft1"), await pocket("raft1", b"\10" * 32), await pocket("raft2")
     for first in (right, wrong):
         await first.call("PUT", "sys/init", {})
-        await eventually(lambda first=first: first.core.active_since())  # type: ignore[misc]
+        await eventually(lambda first=first: first.core.active_since())
     async with slow(right) as server, serving(wrong) as other:
         node.core.keep_joining([parse({"leader_api_addr": server.url})])
         assert (await node.call("POST", JOIN, {"leader_api_addr": other.url, "retry": True}))[0] == 200

@@ -6,14 +6,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from holdfast.cluster import rotation
 from holdfast.cluster.ca import ClusterCa
 from holdfast.consensus.transport.credentials import Credentials
-from holdfast.storage.types import CertificateFingerprints, NoSpace, RaftMembership, Server
+from holdfast.storage.types import CertificateFingerprints, NoSpace, Server
 from tests.certificates import issue, shake_hands
 from tests.polling import eventually
 
@@ -80,7 +80,7 @@ async def test_a_ca_that_cannot_be_stored_is_stored_later(monkeypatch: pytest.Mo
             raise NoSpace("the disk is nearly full")
         stored = ca
 
-    found = rotation.CaRotation(cast(RaftMembership, cluster), lambda: stored, read, store, nobody)
+    found = rotation.CaRotation(cluster, lambda: stored, read, store, nobody)
     with pytest.raises(NoSpace):
         await found.begin()
     for _ in range(5):
@@ -118,6 +118,6 @@ async def test_a_member_that_joined_during_rotation_does_not_lead_while_a_server
     async def hand_over(to: str) -> None:
         heirs.append(to)
 
-    found = rotation.CaRotation(cast(RaftMembership, cluster), lambda: new, read, store, hand_over)
+    found = rotation.CaRotation(cluster, lambda: new, read, store, hand_over)
     assert await found._step()
     assert heirs == ([heir] if heir else [])

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
@@ -14,14 +14,14 @@ from holdfast.logical.response import ApiError
 
 @pytest.mark.parametrize("written", [KEY_ROTATION_FORMAT, KEY_ROTATION_FORMAT + 1, None])
 def test_features_are_allowed_after_an_upgrade_or_without_a_cluster(written: int | None) -> None:
-    require_format(cast(Any, written and SimpleNamespace(format=written)), KEY_ROTATION_FORMAT, "a new data key")
+    require_format(written and SimpleNamespace(format=written), KEY_ROTATION_FORMAT, "a new data key")
 
 
 def test_refused_with_the_command_that_finishes_an_upgrade() -> None:
     with pytest.raises(
         ApiError, match=r"^a new data key has to wait .* 'holdfast operator raft finish-upgrade'"
     ) as refused:
-        require_format(cast(Any, SimpleNamespace(format=2)), KEY_ROTATION_FORMAT, "a new data key")
+        require_format(SimpleNamespace(format=2), KEY_ROTATION_FORMAT, "a new data key")
     assert refused.value.status == 400
 
 

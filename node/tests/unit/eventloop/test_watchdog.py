@@ -53,7 +53,7 @@ def run(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> It
         caplog.clear()
         with asyncio.Runner(loop_factory=watchdog.new_event_loop) as runner:
             runner.run(main())
-        return [record.fields["stack"] for record in caplog.records if record.message == watchdog.MESSAGE]  # type: ignore[attr-defined]
+        return [record.fields["stack"] for record in caplog.records if record.message == watchdog.MESSAGE]
 
     callbacks = gc.callbacks[:]
     with caplog.at_level(logging.DEBUG):
@@ -127,7 +127,7 @@ def test_a_long_listing_does_not_block_the_loop(run: Run) -> None:
     keys = [f"a/{number:07}{'/x' if number % 5 == 0 else ''}" for number in range(300_000)]
     state = State.load((key, (b"", 1)) for key in keys)
     storage = object.__new__(RaftStorage)
-    storage._life = SimpleNamespace(replica=SimpleNamespace(machine=SimpleNamespace(state=state)))  # type: ignore[assignment]
+    storage._life = SimpleNamespace(replica=SimpleNamespace(machine=SimpleNamespace(state=state)))
     found: list[str] = []
 
     async def job() -> None:

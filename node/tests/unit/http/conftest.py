@@ -130,7 +130,7 @@ class FakePipeline(Pipeline):
         super().__init__(core, router())
 
     async def _look_up_token(self, state: Any, request: Request) -> Any:
-        tokens = self.core.tokens  # type: ignore[attr-defined]
+        tokens = self.core.tokens
         if tokens is not None and request.token not in tokens:
             raise denied()
 
@@ -139,7 +139,7 @@ class FakePipeline(Pipeline):
         if route.form is BodyFormat.ENVELOPE or route.struct:
             request.data = await decode(request)
         if route.served_by is ServedBy.LEADER:
-            answer: Response | None = await self.core.handle(request)  # type: ignore[attr-defined]
+            answer: Response | None = await self.core.handle(request)
             if self.core.restorer is None or "raft/snapshot" not in route.path:
                 return answer
         return await self._handle(request, route)

@@ -353,7 +353,7 @@ async def test_the_server_survives_running_out_of_descriptors(running: Any, monk
         def __getattr__(self, name: str) -> Any:
             return getattr(real, name)
 
-    acceptor.sock = Failing()  # type: ignore[assignment]
+    acceptor.sock = Failing()
     try:
         for _ in range(6):
             reader, writer = await asyncio.open_connection("127.0.0.1", server.port)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from typing import Any, cast
+from typing import Any
 
 from holdfast.core.request import Request
 from holdfast.eventloop.fair_share import FairScheduler
@@ -66,7 +66,7 @@ async def test_a_client_with_a_token_does_not_wait_for_unauthenticated_ones(serv
     async def answer(request: Request) -> Response:
         nonlocal strangers
         if request.token:
-            request.client = cast(Any, object())
+            request.client = object()
         else:
             await begin.wait()
             strangers += 1

@@ -209,7 +209,7 @@ def resummed(data: bytes, sums: Callable[[list[str]], list[str]], sealed: Callab
     members: dict[str, bytes] = {}
     with tarfile.open(fileobj=io.BytesIO(data)) as tar:
         for info in tar:
-            members[info.name] = tar.extractfile(info).read()  # type: ignore[union-attr]
+            members[info.name] = tar.extractfile(info).read()
     lines = members[SUMS].decode().splitlines()
     members[SUMS] = "".join(f"{line}\n" for line in sums(lines)).encode()
     members[SEALED] = b"A" + "".join(f"{line}\n" for line in sealed(lines)).encode()

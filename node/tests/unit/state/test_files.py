@@ -99,11 +99,11 @@ def test_a_length_of_gigabytes_is_refused_before_allocation(saved: Path, monkeyp
             return self
 
         def __exit__(self, *_: object) -> None:
-            self._file.close()  # type: ignore[attr-defined]
+            self._file.close()
 
         def read(self, size: int) -> bytes:
             asked.append(size)
-            return self._file.read(size)  # type: ignore[attr-defined, no-any-return]
+            return self._file.read(size)
 
         def __getattr__(self, name: str) -> object:
             return getattr(self._file, name)

@@ -109,7 +109,7 @@ def test_children_visits_each_folder_once() -> None:
             looks += 1
             return items.keys_from(start)
 
-    state._items = Counting()  # type: ignore[assignment]
+    state._items = Counting()
     assert state.children("a/") == [f"{i}/" for i in range(5)]
     assert looks <= 7
 

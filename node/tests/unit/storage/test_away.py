@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Collection
-from typing import Any, cast
 
 import pytest
 
@@ -62,7 +61,7 @@ async def test_a_leader_that_cannot_reach_the_storage_hands_over(monkeypatch: py
     monkeypatch.setattr(shared, "_CHECK_INTERVAL_S", 0.01)
     monkeypatch.setattr(shared, "_STEP_DOWN_AFTER_S", 0.1)
     raft, table = Raft(), Table()
-    storage = shared.Shared("postgresql", cast(Any, table), cast(Any, raft))
+    storage = shared.Shared("postgresql", table, raft)
     await storage.start()
     try:
         await asyncio.sleep(0.3)

@@ -145,7 +145,7 @@ async def test_a_write_refused_by_the_database_does_not_fail_other_callers(error
             raise error
         await write(puts, deletes, epoch)
 
-    table.write = refuse  # type: ignore[method-assign]
+    table.write = refuse
     writers = [storage.transaction({f"k{n}": ABSENT}, {f"k{n}": b"1"}) for n in range(20)]
     bad = [storage.transaction({}, {"bad": b"1", "x": b"1"}) for _ in range(2)]
     after_bad = storage.transaction({"x": ABSENT}, {"x": b"2"})
@@ -164,11 +164,11 @@ async def test_a_write_that_may_have_been_committed_before_an_unexpected_error_i
     write = table.write
 
     async def cut(puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
-        table.write = write  # type: ignore[method-assign]
+        table.write = write
         await write(puts, deletes, epoch)
         raise TypeError("of the answer")
 
-    table.write = cut  # type: ignore[method-assign]
+    table.write = cut
     writers = [storage.transaction({f"k{n}": ABSENT}, {f"k{n}": b"1"}) for n in range(4)]
     found = await asyncio.gather(*writers, return_exceptions=True)
     assert {type(outcome) for outcome in found} == {OutcomeUnknown}
@@ -187,7 +187,7 @@ async def test_retries_stop_when_the_table_has_been_rolled_back() -> None:
         storage._replaced()
         raise Unavailable("gone back")
 
-    table.write = refuse  # type: ignore[method-assign]
+    table.write = refuse
     writers = [storage.transaction({}, {f"k{n}": b"1"}) for n in range(4)]
     found = await asyncio.gather(*writers, return_exceptions=True)
     assert {type(outcome) for outcome in found} == {Unavailable}

@@ -147,7 +147,7 @@ async def test_restore_of_a_records_file(group: Group, tmp_path: Path) -> None:
         path, sha, path.stat().st_size, lambda stage, _done, _total: steps.append(stage)
     )
     assert await values_of(storage) == {"both": b"2", "new/x": b"3"}
-    assert (await storage.get("both")).version == index  # type: ignore[union-attr]
+    assert (await storage.get("both")).version == index
     assert steps[-1] == "done"
     assert not path.exists()
     await storage.transaction({}, {"after": b"4"})

@@ -88,9 +88,9 @@ async def test_a_leader_that_reads_and_cannot_write_hands_over_and_says_why(
     storage = shared.Shared("file", Table(fails, error), elector)
     await storage.start()
     await eventually(lambda: not elector.leads, 30)
-    storage._task.cancel()  # type: ignore[union-attr]
+    storage._task.cancel()
     (record,) = [record for record in caplog.records if record.levelno == logging.WARNING]
-    assert record.fields == {"reason": str(error) if error else "the storage does not respond in time"}  # type: ignore[attr-defined]
+    assert record.fields == {"reason": str(error) if error else "the storage does not respond in time"}
 
 
 async def test_a_leader_alone_goes_on_trying(caplog: pytest.LogCaptureFixture) -> None:

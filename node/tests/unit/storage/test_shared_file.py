@@ -72,12 +72,12 @@ async def test_a_late_leader_does_not_replace_a_newer_one(tmp_path: Path) -> Non
     first = await server(tmp_path, Raft(1))
     await first.transaction({}, {"k": b"1"})
     paused = await server(tmp_path, Raft(2))
-    files: Any = paused._table._files  # type: ignore[attr-defined]
+    files: Any = paused._table._files
     begin = files.begin
 
     def late(*arguments: Any) -> Any:
         other = Generations(tmp_path / "shared")
-        state, changes, _ = other.read(paused._table._known)  # type: ignore[attr-defined]
+        state, changes, _ = other.read(paused._table._known)
         assert (state, changes) == (None, [])
         other.begin(type(arguments[0])(3, 0), arguments[1])
         other.append(({"k": b"3"}, []))

@@ -241,7 +241,7 @@ async def test_large_containers_are_sorted_and_freed_in_pieces() -> None:
     for items in containers:
         free_in_slices(items)
         assert len(items) > 4000
-        await eventually(lambda items=items: len(items) <= 1000)  # type: ignore[misc]
+        await eventually(lambda items=items: len(items) <= 1000)
 
 
 async def test_the_sweep_stops_although_a_token_wakes_it_at_the_same_time(dev: Any) -> None:

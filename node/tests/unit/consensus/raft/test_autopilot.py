@@ -82,7 +82,7 @@ def test_cleanup_never_removes_a_live_server_nor_goes_below_its_limits(
     ],
 )
 def test_health(change: dict[str, object], well: bool) -> None:
-    assert healthy(replace(WELL, **change), 1100, 3, RULES) is well  # type: ignore[arg-type]
+    assert healthy(replace(WELL, **change), 1100, 3, RULES) is well
 
 
 @pytest.mark.parametrize(

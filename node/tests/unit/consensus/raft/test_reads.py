@@ -57,7 +57,7 @@ def test_every_read_is_answered_once_and_never_too_early(steps: list[str]) -> No
 def test_one_round_at_a_time_serves_all_waiting_reads() -> None:
     reads, out = PendingReads(), []
     for number in range(3):
-        reads.add(lambda ok, number=number: out.append((number, ok)))  # type: ignore[misc]
+        reads.add(lambda ok, number=number: out.append((number, ok)))
     reads.start(1, 5)
     reads.add(lambda ok: out.append((3, ok)))
     assert not reads.wants_round

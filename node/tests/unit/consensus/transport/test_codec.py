@@ -44,7 +44,7 @@ def messages(draw: st.DrawFn) -> t.Message:
         terms = st.integers(0, message.term)
         entries = [t.Entry(c, prev + 1 + i, draw(terms)) for i, c in enumerate(commands)]
         return message._replace(prev_index=prev, entries=entries)
-    return message  # type: ignore[no-any-return]
+    return message
 
 
 @settings(max_examples=400, deadline=None)

@@ -49,7 +49,7 @@ class Server:
     def __init__(self, world: World, path: Path, node_id: str) -> None:
         self.world, self.path, self.id = world, path, node_id
         self.disk = SimDisk(random.Random(node_id))
-        self.promises = Promises(self)  # type: ignore[arg-type]
+        self.promises = Promises(self)
         self.rotten: set[str] = set()
         self.life = 1
         self.address = ""

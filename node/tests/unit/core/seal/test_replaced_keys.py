@@ -53,7 +53,7 @@ async def reconfigured(node: Any, restart: Any, own: Any, *, migrate: bool) -> A
 
 
 def reasons(caplog: pytest.LogCaptureFixture) -> list[str]:
-    return [record.fields["reason"] for record in caplog.records if "new data key" in record.message]  # type: ignore[attr-defined]
+    return [record.fields["reason"] for record in caplog.records if "new data key" in record.message]
 
 
 @pytest.mark.parametrize(
