@@ -150,6 +150,17 @@ async def test_a_child_cannot_escape_the_limits_of_its_parent(
     assert (await leader.call("POST", "auth/token/create", child, auth["client_token"]))[0] == status
 
 
+@pytest.mark.parametrize(
+    ("method", "role", "body"), [("token", None, {"ttl": 200}), ("approle", {"token_ttl": 200}, {})]
+)
+async def test_a_renewal_grants_the_first_ttl_by_default(
+    leader: Any, method: str, role: dict | None, body: dict
+) -> None:
+    auth = await new_token(leader, method, role, body)
+    renewal = await leader.done("POST", "auth/token/renew-self", {}, auth["client_token"])
+    assert renewal["auth"]["lease_duration"] == 200
+
+
 async def test_a_child_expires_with_its_parent(leader: Any, frozen_clocks: Any) -> None:
     parent = await new_token(leader, "token", None, {"policies": ["root"], "ttl": 100})
     child = await leader.done("POST", "auth/token/create", {"ttl": 200}, parent["client_token"])

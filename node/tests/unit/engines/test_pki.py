@@ -17,7 +17,6 @@ from cryptography.hazmat.primitives.serialization import Encoding, pkcs7
 
 from holdfast.engines.asymmetric import private_bytes
 from holdfast.engines.pki.encoding import pem, serial_text
-from holdfast.logical.fields import format_time
 from tests.mounts import Mounted
 
 HOUR = 3600
@@ -222,13 +221,6 @@ async def test_a_revoked_issuer_stays_on_the_crl_after_its_deletion(pki: Mounted
     await pki.node.done("DELETE", f"pki/issuer/{name}")
     assert await revoked(pki) == {signed["serial_number"]}
     assert await pki.keys("certs/revoked") == [signed["serial_number"]]
-
-
-@pytest.mark.parametrize("field", ["not_before", "not_after"])
-async def test_sign_verbatim_keeps_the_bounds_of_its_role(pki: Mounted, field: str) -> None:
-    await pki.node.done("PATCH", "pki/roles/web", {f"{field}_bound": "forbid"})
-    soon = format_time(time.time() + 60)
-    assert f"{field}_bound" in await pki.refusal("sign-verbatim/web", csr=csr(), **{field: soon})
 
 
 async def test_a_fraction_of_a_second_is_not_the_default_ttl(pki: Mounted) -> None:

@@ -13,6 +13,7 @@ from holdfast.engines import asymmetric
 from holdfast.engines.pki import authority
 from holdfast.engines.pki.authority import extension
 from holdfast.engines.pki.crl import Edition
+from holdfast.logical.fields import format_time
 from tests.certificates import signing_request
 from tests.mounts import Mounted
 from tests.unit.conftest import NOW
@@ -82,6 +83,12 @@ async def test_path_length(pki: Mounted, parent: int, requested: int | None, gra
     assert extension(certificate_in(response), x509.BasicConstraints).path_length == granted
 
 
+async def test_a_path_length_of_zero_allows_only_leaves(pki: Mounted) -> None:
+    await create_root(pki, max_path_length=0)
+    await pki.write("sign-verbatim", csr=CSR, ttl=1)
+    assert "max_path_length" in await pki.refusal("root/sign-intermediate", csr=CSR, ttl=1)
+
+
 @pytest.mark.parametrize(
     ("kind", "permitted", "excluded"),
     [
@@ -108,6 +115,19 @@ async def test_a_role_needs_its_own_issuer_to_allow_signing(pki: Mounted, usage:
     await pki.write("roles/limited", issuer_ref=issuer, key_type="ec", allow_any_name=True)
     for path in ("sign/limited", "sign-verbatim/limited", f"issuer/{issuer}/sign-intermediate"):
         assert await pki.status("POST", path, csr=CSR, ttl=1) == status
+
+
+async def test_a_crl_needs_the_usage_and_can_be_disabled(pki: Mounted) -> None:
+    await create_root(pki)
+    leaf = await pki.write("sign-verbatim", csr=CSR, ttl=100)
+    await pki.write("revoke", serial_number=leaf["serial_number"])
+    for disabled, entries in ((True, 0), (False, 1)):
+        await pki.write("config/crl", disable=disabled)
+        response = await pki.read("issuer/default/crl")
+        assert len(x509.load_pem_x509_crl(response["crl"].encode())) == entries
+    for usage, status in (("crl-signing", 200), ("issuing-certificates", 204)):
+        await pki.write("issuer/default", usage=usage)
+        assert await pki.status("GET", "issuer/default/crl") == status
 
 
 async def test_a_revoked_issuer_cannot_get_its_usage_back(pki: Mounted) -> None:
@@ -224,3 +244,11 @@ async def test_automatic_tidy(pki: Mounted, frozen_clocks: Any, enabled: bool, a
     frozen_clocks.passed = age
     await pki.node.core.unsealed().mounts.periodic()
     assert ((await pki.read("tidy-status"))["state"] == "Finished") == runs
+
+
+async def test_only_the_first_tidy_comes_before_its_interval(pki: Mounted, frozen_clocks: Any) -> None:
+    await pki.write("config/auto-tidy", interval_duration=2000)
+    for age, last_run in ((900, 900), (2800, 900), (2900, 2900)):
+        frozen_clocks.passed = age
+        await pki.node.core.unsealed().mounts.periodic()
+        assert (await pki.read("tidy-status"))["time_started"] == format_time(NOW + last_run)

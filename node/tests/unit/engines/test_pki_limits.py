@@ -134,6 +134,7 @@ async def test_request_field(pki: Mounted, role: dict, field: str, accepted: Any
         ({"max_ttl": 999}, {}, -30, 999),
         ({"max_ttl": 1001}, {}, -30, 1000),
         ({"max_ttl": 2000}, {"ttl": 2001}, -30, 2000),
+        ({"max_ttl": 6000}, {"ttl": 6001}, -30, 6000),
         ({"not_before_duration": 90}, {}, -90, 1000),
         ({}, {"not_before": at(-500), "not_after": at(6000)}, -500, 6000),
     ],
@@ -143,6 +144,15 @@ async def test_lifetime(pki: Mounted, role: dict, body: dict, start: int, end: i
         certificate = await certify(pki, role, operation, csr=signing_request(), **body)
         assert certificate.not_valid_before_utc.timestamp() == NOW + start
         assert certificate.not_valid_after_utc.timestamp() == NOW + end
+
+
+@pytest.mark.parametrize("field", ["not_before", "not_after"])
+async def test_sign_verbatim_keeps_the_bounds_of_its_role(pki: Mounted, field: str) -> None:
+    body = {"csr": signing_request(), field: at(60)}
+    await pki.write("roles/limited", **{f"{field}_bound": "forbid"})
+    await pki.write("sign-verbatim", **body)
+    assert f"{field}_bound" in await pki.refusal("sign-verbatim/limited", **body)
+    assert f"{field}_bound" in await pki.refusal("sign-verbatim", role="limited", **body)
 
 
 async def test_a_request_cannot_override_the_times_and_the_key_of_its_role(pki: Mounted) -> None:

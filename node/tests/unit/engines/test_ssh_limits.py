@@ -7,7 +7,12 @@ from typing import Any
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_ssh_public_identity
+from cryptography.hazmat.primitives.serialization import (
+    Encoding,
+    PublicFormat,
+    SSHCertificateType,
+    load_ssh_public_identity,
+)
 
 from tests.certificates import rsa_public_key
 from tests.mounts import Mounted
@@ -75,6 +80,7 @@ async def test_lifetime(ssh: Mounted, role: dict, body: dict, backdated: int, li
     [
         ({}, "ttl", 5000, 5001),
         ({"max_ttl": 2000}, "ttl", 2000, 2001),
+        ({"max_ttl": 6000}, "ttl", 6000, 6001),
         ({}, "cert_type", "host", "other"),
         ({"allow_host_certificates": False}, "cert_type", "user", "host"),
         ({"allow_user_certificates": False}, "cert_type", "host", "user"),
@@ -91,6 +97,12 @@ async def test_lifetime(ssh: Mounted, role: dict, body: dict, backdated: int, li
         ({"allowed_users": "ada", "allow_subdomains": True}, "valid_principals", "ada", "x.ada"),
         ({"allowed_users": "ada", "default_user": "root"}, "valid_principals", "ada", ""),
         ({"allowed_users": "", "allow_empty_principals": True}, "valid_principals", "", "ada"),
+        (
+            {"default_user": TEMPLATE, "default_user_template": True, "allow_empty_principals": True},
+            "valid_principals",
+            "ada",
+            "",
+        ),
         ({}, "extensions", {}, {"permit-pty": ""}),
         ({"allowed_extensions": "ab,c"}, "extensions", {"ab": "", "c": ""}, {"a": "", "c": ""}),
         ({"allowed_extensions": "*"}, "extensions", {"a": ""}, {"a\n": ""}),
@@ -143,6 +155,8 @@ async def test_key_types_and_sizes(ssh: Mounted, lengths: dict, accepted: list[s
     ("role", "body", "attribute", "expected"),
     [
         ({"default_user": "bob"}, {"valid_principals": ""}, "valid_principals", [b"bob"]),
+        ({}, {}, "type", SSHCertificateType.USER),
+        ({}, {"cert_type": "host"}, "type", SSHCertificateType.HOST),
         ({"default_user": "bob"}, {}, "valid_principals", [b"ada"]),
         ({"default_critical_options": {"a": "1"}}, {"critical_options": {}}, "critical_options", {b"a": b"1"}),
         ({"default_critical_options": {"a": "1"}}, {"critical_options": {"b": "2"}}, "critical_options", {b"b": b"2"}),

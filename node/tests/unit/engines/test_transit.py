@@ -63,8 +63,6 @@ async def test_encrypt_creates_one_key_and_only_with_the_capability(transit: Mou
         *(transit.write("encrypt/raced", plaintext=DATA, type="rsa-2048") for _ in range(3))
     ):
         assert await transit.write("decrypt/raced", **sealed) == {"plaintext": DATA}
-    await transit.write("config/keys", disable_upsert=True)
-    assert "not found" in await transit.refusal("encrypt/other", plaintext=DATA)
 
 
 async def test_a_batch_keeps_its_order_and_reports_each_failure(transit: Mounted) -> None:
@@ -86,14 +84,6 @@ async def test_a_data_key_is_shown_only_on_its_own_path(transit: Mounted) -> Non
     made = await transit.write("datakey/plaintext/app", bits=512)
     assert len(base64.b64decode(made["plaintext"])) == 64
     assert (await transit.write("decrypt/app", ciphertext=made["ciphertext"]))["plaintext"] == made["plaintext"]
-
-
-async def test_a_key_rotates_by_itself(transit: Mounted, clocks: Any) -> None:
-    await transit.write("keys/app/config", auto_rotate_period="2h")
-    for latest in (1, 2, 2):
-        clocks.passed += 3700
-        await transit.node.core.unsealed().mounts.periodic()
-        assert (await transit.read("keys/app"))["latest_version"] == latest
 
 
 @pytest.mark.parametrize(

@@ -219,9 +219,18 @@ async def test_decryption_needs_the_same_associated_data(transit: Mounted) -> No
         assert await transit.status("POST", "decrypt/app", **encrypted, associated_data=associated_data) == status
 
 
-@pytest.mark.parametrize(("period", "age", "latest"), [(3600, 3599, 1), (3600, 3600, 2), (0, 3600, 1)])
-async def test_automatic_rotation(transit: Mounted, frozen_clocks: Any, period: int, age: int, latest: int) -> None:
-    await transit.write("keys/app", auto_rotate_period=period)
-    frozen_clocks.passed = age
-    await transit.node.core.unsealed().mounts.periodic()
-    assert (await transit.read("keys/app"))["latest_version"] == latest
+async def test_automatic_rotation(transit: Mounted, frozen_clocks: Any) -> None:
+    await transit.write("keys/app", auto_rotate_period=3600)
+    await transit.write("keys/manual")
+    for age, latest in ((3599, 1), (3600, 2), (7199, 2), (7200, 3)):
+        frozen_clocks.passed = age
+        await transit.node.core.unsealed().mounts.periodic()
+        assert (await transit.read("keys/app"))["latest_version"] == latest
+    assert (await transit.read("keys/manual"))["latest_version"] == 1
+
+
+async def test_disable_upsert(transit: Mounted) -> None:
+    await transit.write("encrypt/app", plaintext=DATA)
+    await transit.write("config/keys", disable_upsert=True)
+    await transit.write("encrypt/app", plaintext=DATA)
+    assert "not found" in await transit.refusal("encrypt/other", plaintext=DATA)
