@@ -10,7 +10,6 @@ from typing import Any
 
 import boto3.session
 import pytest
-from moto.moto_server.threaded_moto_server import ThreadedMotoServer
 
 from tests.integration.harness import LocalCluster, Server
 from tests.polling import wait_for
@@ -53,6 +52,8 @@ def api(tmp_path: Path) -> Iterator[KubeApi]:
 @pytest.fixture
 def ec2() -> Iterator[str]:
     """Yield the URL of moto's fake EC2, which has one instance with this machine's address."""
+    from moto.moto_server.threaded_moto_server import ThreadedMotoServer  # It is too slow to import for every run.
+
     server = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
     server.start()
     host, port = server.get_host_and_port()

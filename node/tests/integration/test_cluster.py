@@ -11,6 +11,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
+import pytest
+
 from tests.integration.harness import LocalCluster, Server
 from tests.polling import wait_for
 
@@ -54,6 +56,9 @@ def test_restart_of_everything_waits_for_keys_but_not_for_replication(make_clust
     cluster = make_cluster(3)
     cluster.mount()
     leader = cluster.leader()
+    nodes = leader.get("sys/ha-status").data["nodes"]
+    assert {node["api_address"] for node in nodes} == {server.address for server in cluster.servers.values()}
+    assert [node["active_node"] for node in nodes] == [True, False, False]
     assert put(leader, "a", "before") == 200
     followers = [s for s in cluster.servers.values() if s is not leader]
     assert followers[0].stop() == 0
@@ -76,13 +81,7 @@ def test_restart_of_everything_waits_for_keys_but_not_for_replication(make_clust
     assert value_of(leader, "a") == "before"
 
 
-def test_the_leader_knows_where_every_servers_api_is(make_cluster: Make) -> None:
-    cluster = make_cluster(3)
-    nodes = cluster.leader().get("sys/ha-status").data["nodes"]
-    assert {n["api_address"] for n in nodes} == {s.address for s in cluster.servers.values()}
-    assert [n["active_node"] for n in nodes] == [True, False, False]
-
-
+@pytest.mark.slow
 def test_requests_on_their_way_to_a_leader_that_freezes_are_answered(make_cluster: Make) -> None:
     """A frozen leader's connections stay open, so a forwarded request must not wait for them to time out."""
     cluster = make_cluster(3)
@@ -102,6 +101,7 @@ def test_requests_on_their_way_to_a_leader_that_freezes_are_answered(make_cluste
     old.signal(signal.SIGCONT)
 
 
+@pytest.mark.slow
 def test_snapshot_restored_into_same_and_new_cluster(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -141,6 +141,7 @@ def test_snapshot_restored_into_same_and_new_cluster(make_cluster: Make) -> None
     assert value_of(other.leader(), "s7") == "7"
 
 
+@pytest.mark.slow
 def test_removed_servers_know_it_and_come_back_after_a_wipe(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -169,6 +170,7 @@ def test_last_voter_cannot_be_removed(make_cluster: Make) -> None:
     assert "voter" in answer.json["errors"][0]
 
 
+@pytest.mark.slow
 def test_a_removal_that_would_leave_no_majority_is_refused(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -217,6 +219,7 @@ def test_a_server_with_data_of_another_cluster_does_not_join_and_keeps_its_data(
     assert set(cluster.configuration()) == {"n1"}
 
 
+@pytest.mark.slow
 def test_a_server_whose_directory_is_gone_stops_and_counts_as_failed(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -234,6 +237,7 @@ def test_a_server_whose_directory_is_gone_stops_and_counts_as_failed(make_cluste
     wait_for(noticed, "autopilot has noticed", 30)
 
 
+@pytest.mark.slow
 def test_the_leader_is_removed_through_a_standby(make_cluster: Make) -> None:
     cluster = make_cluster(4)
     for _ in range(3):
@@ -245,6 +249,7 @@ def test_the_leader_is_removed_through_a_standby(make_cluster: Make) -> None:
         assert set(cluster.configuration()) == {server.node_id for server in others}
 
 
+@pytest.mark.slow
 def test_a_dr_operation_token_removes_with_a_warning_and_replaces_no_token(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()

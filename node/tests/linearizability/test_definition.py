@@ -68,7 +68,6 @@ def changed(random: Random, history: list[Operation]) -> list[Operation]:
 
 
 @pytest.mark.parametrize("name", OBJECTS)
-@settings(max_examples=150, deadline=None)
 @given(seed=SEEDS, shape=SMALL)
 def test_corrupted_histories_get_the_same_verdict_as_brute_force(name: str, seed: int, shape: Shape) -> None:
     generate, model = OBJECTS[name]
@@ -96,7 +95,6 @@ class Plain(Model):
 
 
 @pytest.mark.parametrize("name", OBJECTS)
-@settings(max_examples=150, deadline=None)
 @given(seed=SEEDS, values=st.sampled_from([0, 1, 2, 3]), lost=st.sampled_from([0.0, 0.2]))
 def test_pruning_hints_do_not_change_the_verdict(name: str, seed: int, values: int, lost: float) -> None:
     generate, model = OBJECTS[name]

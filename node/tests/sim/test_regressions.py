@@ -217,7 +217,7 @@ def test_the_answer_to_a_message_of_an_earlier_term_confirms_no_read(late: t.Mes
     assert world.checks.reads == before
 
 
-@pytest.mark.parametrize("alone", [1, 3])
+@pytest.mark.parametrize("alone", [pytest.param(1, marks=pytest.mark.slow), 3])
 def test_a_quarter_of_an_hour_without_a_leader(alone: int) -> None:
     """The exponential backoff between elections must not overflow, which would stop Raft."""
     stage = Stage(7, random.Random(7), 3)

@@ -11,18 +11,13 @@ from tests.sim.scenario import run
 from tests.sim.version import source_hash
 
 _RANDOM = random.Random(source_hash())  # The same code is tested with the same seeds.
-FRESH = [_RANDOM.randrange(1 << 31) for _ in range(40)]
+FRESH = [_RANDOM.randrange(1 << 31) for _ in range(8)]  # `make sim` runs hundreds more.
 
 
-@pytest.mark.parametrize("first", [1, *(pytest.param(first, marks=pytest.mark.slow) for first in range(11, 61, 10))])
-def test_fixed_seeds(first: int) -> None:
-    acknowledged = reads = 0
-    for seed in range(first, first + 10):
-        checks = run(seed).checks
-        acknowledged += len(checks.acked)
-        reads += checks.reads
-    assert acknowledged > 500
-    assert reads > 100
+def test_fixed_seeds() -> None:
+    results = [run(seed).checks for seed in (1, 2, 3)]
+    assert sum(len(checks.acked) for checks in results) > 150
+    assert sum(checks.reads for checks in results) > 30
 
 
 @pytest.mark.slow

@@ -15,5 +15,6 @@ def source_hash() -> str:
     found = hashlib.sha256()
     for folder in ("src/holdfast/consensus", "src/holdfast/state", "tests/sim"):
         for path in sorted((NODE / folder).rglob("*.py")):
-            found.update(path.read_bytes())
+            if not path.name.startswith("test_"):
+                found.update(path.read_bytes())
     return found.hexdigest()

@@ -14,7 +14,6 @@ from typing import Any
 import boto3.session
 import botocore.session
 import pytest
-from moto.moto_server.threaded_moto_server import ThreadedMotoServer
 
 from holdfast.discovery import aws, threads
 from holdfast.discovery.registry import provider, search
@@ -35,6 +34,8 @@ def one_loader() -> Iterator[None]:
 @pytest.fixture(scope="module")
 def moto() -> Iterator[str]:
     """Yield the URL of a moto server that is already warmed up."""
+    from moto.moto_server.threaded_moto_server import ThreadedMotoServer  # It is too slow to import for every run.
+
     server = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
     server.start()
     host, port = server.get_host_and_port()

@@ -66,6 +66,7 @@ async def test_estimated_memory_is_limited(body: bytes, memory: int) -> None:
     assert await refusal(body, JsonLimits(memory=memory - 1)) == MEMORY
 
 
+@pytest.mark.slow
 async def test_the_memory_limit_matches_openbao() -> None:
     fits = (34_078_720 - 88 - 33 - 40) // 40
     for count, text in ((fits, ""), (fits + 1, MEMORY)):

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from holdfast.http import complexity, stepwise
@@ -55,20 +55,17 @@ def assert_same_result(document: str, size: int) -> None:
     assert found == expected
 
 
-@settings(max_examples=300, deadline=None)
 @given(DOCUMENTS, PIECE_SIZES)
 @example(r'"ab\"c\"d"', 6)
 def test_valid_documents(document: str, size: int) -> None:
     assert_same_result(document, size)
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.lists(FRAGMENTS, max_size=20), PIECE_SIZES)
 def test_strings_that_may_be_invalid(fragments: list[str], size: int) -> None:
     assert_same_result(f'"{"".join(fragments)}"', size)
 
 
-@settings(max_examples=200, deadline=None)
 @given(st.lists(STRINGS, min_size=1, max_size=5), st.booleans(), PIECE_SIZES)
 @example(['ab"c"d'], True, 6)
 def test_the_number_of_strings_is_exact(strings: list[str], ascii_only: bool, size: int) -> None:

@@ -485,7 +485,7 @@ async def test_entities_share_the_rules_that_have_no_template(cluster: Any) -> N
 
 async def test_a_large_group_changes_in_small_transactions(cluster: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     site, store = await Site(cluster).build(), cluster.core.unsealed().identities
-    entities = [Entity() for _ in range(10_000)]
+    entities = [Entity() for _ in range(4 * MAX_KEYS)]
 
     async def fill(change: Any) -> None:
         for entity in entities:

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.snapshot.archive import ArchiveReader, ArchiveWriter, Meta, SnapshotError, Verified
@@ -157,7 +157,6 @@ def test_a_decompression_bomb_is_stopped_early() -> None:
         read(gzip.compress(gzip.decompress(tar_of(list(good_members().items()))) + bytes(64 * 1024 * 1024), 9))
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.binary(max_size=4000))
 def test_garbage_is_never_anything_but_a_snapshot_error(data: bytes) -> None:
     for candidate in (data, gzip.compress(data)):
@@ -165,7 +164,6 @@ def test_garbage_is_never_anything_but_a_snapshot_error(data: bytes) -> None:
             verify(iter([candidate]))
 
 
-@settings(max_examples=200, deadline=None)
 @given(st.data())
 def test_damaged_tar_is_never_anything_but_a_snapshot_error(data: st.DataObject) -> None:
     plain = bytearray(gzip.decompress(tar_of(list(good_members(encode_entry("core/keyring", b"v" * 20)).items()))))

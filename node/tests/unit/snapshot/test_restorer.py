@@ -130,6 +130,7 @@ async def test_an_archive_that_holds_more_than_the_disk_is_refused_while_it_is_u
     assert list((tmp_path / "spool").iterdir()) == []
 
 
+@pytest.mark.slow
 async def test_unpacking_stops_when_the_client_disconnects(
     restorer: Restorer, snapshots: Gated, make_archive: Callable[..., bytes], tmp_path: Path
 ) -> None:

@@ -52,9 +52,8 @@ def saved(tmp_path: Path) -> Path:
 
 
 def test_every_truncation_is_refused(saved: Path) -> None:
-    data = saved.read_bytes()
-    for length in range(len(data)):
-        saved.write_bytes(data[:length])
+    for length in reversed(range(saved.stat().st_size)):
+        os.truncate(saved, length)
         with pytest.raises(files.StateFileError, match=r"s\.state"):
             dict(files.read(saved))
 
@@ -65,7 +64,8 @@ def test_every_flipped_bit_is_refused(saved: Path) -> None:
     for offset in range(len(data)):
         broken = bytearray(data)
         broken[offset] ^= 1 << rng.randrange(8)
-        saved.write_bytes(broken)
+        with saved.open("r+b") as file:  # Truncating it first would make the file system flush each version.
+            file.write(broken)
         with pytest.raises(files.StateFileError, match=r"s\.state"):
             dict(files.read(saved))
 

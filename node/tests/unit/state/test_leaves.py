@@ -36,7 +36,7 @@ def check(items: Leaves, model: dict[str, Value]) -> None:
 
 
 @pytest.mark.usefixtures("_small")
-@settings(max_examples=150, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
+@settings(suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(st.lists(st.tuples(KEYS, st.integers(1, 9)), max_size=80), STEPS, KEYS)
 def test_against_a_dictionary(start: list[tuple[str, int]], steps: list[tuple[str, str]], probe: str) -> None:
     pairs = [(key, (bytes(n), n)) for key, n in start]

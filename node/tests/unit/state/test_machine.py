@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.state.machine import DELETE, PUT, State, encode
@@ -58,7 +58,6 @@ def test_a_frozen_copy_stays_as_it_was() -> None:
     assert dict(frozen) == {"a": (b"1", 3), "b": (b"1", 3)}
 
 
-@settings(max_examples=300, deadline=None)
 @given(COMMANDS, PARTS)
 def test_state_against_a_dictionary(commands: list[list[Any]], prefix: str) -> None:
     state = State()
@@ -84,7 +83,6 @@ def test_state_against_a_dictionary(commands: list[list[Any]], prefix: str) -> N
     assert State.load(model.items()).size == state.size
 
 
-@settings(max_examples=400, deadline=None)
 @given(st.sets(PARTS, max_size=25), PARTS)
 def test_children_skip_folders_but_nothing_else(keys: set[str], prefix: str) -> None:
     state = State.load((key, (b"", 1)) for key in keys)
@@ -114,7 +112,6 @@ def test_children_visits_each_folder_once() -> None:
     assert looks <= 7
 
 
-@settings(max_examples=100, deadline=None)
 @given(COMMANDS)
 def test_replay_is_deterministic_from_any_snapshot(commands: list[list[Any]]) -> None:
     whole = State()

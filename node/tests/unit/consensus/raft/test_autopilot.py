@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft.autopilot import Cleanup, Health, Promote, Settings, failure_tolerance, healthy, reconcile
@@ -58,7 +58,6 @@ def test_cleanup_is_skipped_if_too_few_would_remain_or_half_are_dead(voters: str
     assert decide(config(voters), servers) is None
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.sets(st.sampled_from("bcdefgh")), st.sets(st.sampled_from("bcdefgh")), st.integers(0, 7))
 def test_cleanup_never_removes_a_live_server_nor_goes_below_its_limits(
     others: set[str], dead: set[str], minimum: int

@@ -31,6 +31,7 @@ def test_the_old_leader_does_not_depose_its_successor(seed: int) -> None:
     assert heir.raft.current_term == term + 1
 
 
+@pytest.mark.slow
 def test_failover_is_fast_when_the_leaders_connections_break() -> None:
     """A leader is elected as soon as the old lease must have expired, in simulated time. Split votes are rare."""
     took = []

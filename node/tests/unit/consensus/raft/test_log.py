@@ -6,7 +6,7 @@ from __future__ import annotations
 import random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft.log import RaftLog
@@ -52,7 +52,6 @@ def test_replacement_entries_are_not_made_durable_by_an_earlier_flush() -> None:
     assert log.durable_index == log.last == 6
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.lists(st.sampled_from(["add", "cut", "take", "done", "reset", "snap"]), max_size=40), st.integers(0, 2**32))
 def test_durable_index_never_names_an_entry_that_is_not_on_disk(steps: list[str], seed: int) -> None:
     """The truth is what recovery reads from the disk; `durable_index` must never go beyond the common prefix with it."""

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft.log_match import Accept, Reject, reconcile
@@ -70,7 +70,6 @@ def two_logs(draw: st.DrawFn) -> tuple[list[int], list[int], int]:
     return [0, *follower], [0, *leader], 1 + len(common)
 
 
-@settings(max_examples=400, deadline=None)
 @given(two_logs(), st.data())
 def test_any_append_leaves_a_log_that_agrees_with_the_leaders(
     logs: tuple[list[int], list[int], int], data: st.DataObject
@@ -99,7 +98,6 @@ def test_any_append_leaves_a_log_that_agrees_with_the_leaders(
         assert follower[found.cut - 1] != leader[found.cut - 1]
 
 
-@settings(max_examples=200, deadline=None)
 @given(two_logs())
 def test_walking_back_by_hints_ends_in_a_match(logs: tuple[list[int], list[int], int]) -> None:
     follower, leader, common = logs

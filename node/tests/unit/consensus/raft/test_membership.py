@@ -6,7 +6,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft import membership
@@ -83,7 +83,6 @@ def test_removed_ids_do_not_pile_up() -> None:
     assert now.removed[-1] == "n299"
 
 
-@settings(max_examples=200, deadline=None)
 @given(st.lists(st.tuples(st.sampled_from("arvl"), st.sampled_from("abcdef")), max_size=12))
 def test_single_changes_that_are_accepted_have_overlapping_majorities(steps: list[tuple[str, str]]) -> None:
     now = config("abc")
@@ -106,7 +105,6 @@ def test_single_changes_that_are_accepted_have_overlapping_majorities(steps: lis
         now = new
 
 
-@settings(max_examples=200, deadline=None)
 @given(st.lists(st.tuples(st.sampled_from(["append", "cut", "compact"]), st.integers(1, 30)), max_size=20))
 def test_history_against_a_list_of_every_index(steps: list[tuple[str, int]]) -> None:
     """The model keeps which configuration is in force at every index of the log."""

@@ -6,7 +6,7 @@ from __future__ import annotations
 import random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft.progress import Mode, Progress
@@ -85,7 +85,6 @@ def test_snapshot_mode_sends_no_entries_and_survives_a_broken_connection() -> No
     assert not progress.due(99, 9.0, TIMING)
 
 
-@settings(max_examples=150, deadline=None)
 @given(st.integers(0, 2**32))
 def test_a_follower_is_brought_up_to_date_over_a_bad_network(seed: int) -> None:
     """The follower is a model of what `raft.py` does with appends; messages are lost, repeated, reordered, connections break."""

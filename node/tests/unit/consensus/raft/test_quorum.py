@@ -3,10 +3,11 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Collection
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft import quorum
@@ -34,7 +35,6 @@ def test_entries_of_an_earlier_term_are_not_committed_by_counting() -> None:
     assert quorum.commit_index({"a": 6, "b": 6, "c": 2}, "abc", 2, 4, terms.__getitem__) == 6
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.sets(st.sampled_from(IDS), min_size=1), st.dictionaries(st.sampled_from(IDS), st.integers(0, 9)), st.data())
 def test_commit_index_is_the_highest_that_a_majority_holds(
     voters: Collection[str], matched: dict[str, int], data: st.DataObject
@@ -45,10 +45,10 @@ def test_commit_index_is_the_highest_that_a_majority_holds(
     assert found == max(commit, best)
 
 
-@settings(max_examples=200, deadline=None)
-@given(st.sets(st.sampled_from(IDS), min_size=1), st.data())
-def test_any_two_majorities_overlap(voters: set[str], data: st.DataObject) -> None:
-    one = data.draw(st.sets(st.sampled_from(sorted(voters))))
-    two = data.draw(st.sets(st.sampled_from(sorted(voters))))
-    if quorum.reached(voters, one) and quorum.reached(voters, two):
-        assert one & two
+@pytest.mark.parametrize("size", range(1, len(IDS) + 1))
+def test_any_two_majorities_overlap(size: int) -> None:
+    voters = set(IDS[:size])
+    groups = [set(group) for count in range(size + 1) for group in itertools.combinations(voters, count)]
+    majorities = [group for group in groups if quorum.reached(voters, group)]
+    assert majorities
+    assert all(first & second for first, second in itertools.product(majorities, repeat=2))

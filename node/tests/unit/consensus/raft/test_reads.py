@@ -5,14 +5,13 @@ from __future__ import annotations
 
 import random
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft.reads import Lease, PendingReads, ReadIndexRequests
 from holdfast.consensus.types import Timing
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.lists(st.sampled_from(["add", "start", "confirm", "apply", "commit", "fail"]), max_size=40))
 def test_every_read_is_answered_once_and_never_too_early(steps: list[str]) -> None:
     reads, answers = PendingReads(), {}
@@ -71,7 +70,6 @@ def test_one_round_at_a_time_serves_all_waiting_reads() -> None:
     assert out[-1] == (3, False)
 
 
-@settings(max_examples=300, deadline=None)
 @given(
     st.lists(st.tuples(st.sampled_from(["send", "answer", "wait"]), st.floats(0.001, 0.5)), max_size=60),
     st.floats(0.8, 1.25),

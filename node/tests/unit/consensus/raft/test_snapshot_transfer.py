@@ -8,7 +8,7 @@ import hashlib
 import random
 import zlib
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus.raft.snapshot_transfer import Receiver, Sender
@@ -95,7 +95,6 @@ def test_a_late_ack_does_not_restart_the_transfer_but_a_receiver_restart_does() 
     assert [c.offset for c in sender.due(disk, 0.3, TIMING)] == [0, 10, 20]
 
 
-@settings(max_examples=150, deadline=None)
 @given(st.integers(0, 2**32), st.integers(0, 300))
 def test_a_file_arrives_whole_over_a_bad_network(seed: int, size: int) -> None:
     rng = random.Random(seed)

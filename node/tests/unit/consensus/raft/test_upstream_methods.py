@@ -55,6 +55,7 @@ def running(wanted: set[str]) -> set[str]:
     return seen - {"__init__"}
 
 
+@pytest.mark.slow
 def test_the_upstream_methods_that_run_are_the_documented_ones() -> None:
     rows = set(re.findall(r"^\| `(\w+)` \|", DECISION.read_text(encoding="utf-8"), re.MULTILINE))
     assert len(rows) > 5

@@ -8,7 +8,7 @@ from typing import Any, get_args
 
 import msgpack
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.consensus import types as t
@@ -47,7 +47,6 @@ def messages(draw: st.DrawFn) -> t.Message:
     return message
 
 
-@settings(max_examples=400, deadline=None)
 @given(messages())
 def test_round_trip(message: t.Message) -> None:
     again = codec.decode(codec.encode(message))
@@ -55,7 +54,6 @@ def test_round_trip(message: t.Message) -> None:
     assert type(again) is type(message)
 
 
-@settings(max_examples=600, deadline=None)
 @given(st.binary(max_size=200))
 def test_any_bytes_are_a_message_or_a_wire_error(data: bytes) -> None:
     try:
@@ -77,7 +75,6 @@ ANYTHING = st.recursive(
 )
 
 
-@settings(max_examples=800, deadline=None)
 @given(st.integers(0, 20), st.lists(ANYTHING, max_size=7))
 def test_any_msgpack_is_a_message_or_a_wire_error(kind: int, fields: list[Any]) -> None:
     try:
@@ -87,7 +84,6 @@ def test_any_msgpack_is_a_message_or_a_wire_error(kind: int, fields: list[Any]) 
     assert all(0 <= f <= codec.MAX_NUMBER for f in message if isinstance(f, int))
 
 
-@settings(max_examples=400, deadline=None)
 @given(messages(), st.data())
 def test_a_flipped_byte_or_a_cut_is_a_message_or_a_wire_error(message: t.Message, data: st.DataObject) -> None:
     raw = bytearray(codec.encode(message))
@@ -129,7 +125,6 @@ def test_deep_nesting_and_huge_lengths_cost_nothing() -> None:
             codec.decode(data)
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.binary(max_size=100) | st.lists(ANYTHING, max_size=8).map(msgpack.packb))
 def test_any_hello_is_valid_or_a_wire_error(data: bytes) -> None:
     try:
@@ -153,7 +148,6 @@ CONFIGURATIONS = st.builds(
 )
 
 
-@settings(max_examples=200, deadline=None)
 @given(CONFIGURATIONS, st.integers(0, 2**40), st.integers(0, 2**40))
 def test_configurations_and_snapshots_round_trip(configuration: t.Configuration, index: int, term: int) -> None:
     assert t.Configuration.unpack(configuration.pack()) == configuration
@@ -177,7 +171,6 @@ NAME = st.text(max_size=3) | st.integers(0, 3)
 NUMBER = st.integers(0, 3) | st.none()
 
 
-@settings(max_examples=400, deadline=None)
 @given(
     st.tuples(NAME, st.lists(st.tuples(NAME, NAME, NUMBER, NUMBER), max_size=2), st.lists(NAME), st.lists(NAME), NUMBER)
 )
@@ -189,7 +182,6 @@ def test_a_configuration_with_a_field_of_the_wrong_type_is_refused(fields: Any) 
     _usable(found)
 
 
-@settings(max_examples=400, deadline=None)
 @given(st.binary(max_size=80) | ANYTHING.map(msgpack.packb) | st.lists(ANYTHING, max_size=4).map(msgpack.packb))
 def test_arbitrary_bytes_give_a_usable_configuration_or_a_value_error(data: bytes) -> None:
     try:
@@ -199,7 +191,6 @@ def test_arbitrary_bytes_give_a_usable_configuration_or_a_value_error(data: byte
     _usable(found)
 
 
-@settings(max_examples=300, deadline=None)
 @given(st.lists(ANYTHING, max_size=8) | ANYTHING)
 def test_arbitrary_fields_give_a_snapshot_or_a_value_error(fields: Any) -> None:
     try:

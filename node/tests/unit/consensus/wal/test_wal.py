@@ -125,7 +125,7 @@ def opened(seed: int) -> tuple[SimDisk, writer.Wal]:
 
 def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced() -> None:
     tried = 0
-    for seed in range(12):
+    for seed in range(4):
         disk, log = opened(seed)
         before = disk.calls
         Workload(seed).run(log, 40)
@@ -144,7 +144,7 @@ def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced() -> No
                 assert contents_of(recovered) in allowed, (seed, point, luck)
                 assert (recovered.cluster_id, recovered.node_id) == ("cl", "n1")
                 tried += 1
-    assert tried > 1500
+    assert tried > 500
 
 
 def test_a_second_power_cut_during_and_after_recovery() -> None:

@@ -17,8 +17,7 @@ RIGHT, WRONG = "a password", "another one"
 
 
 @pytest.fixture
-async def node(leader: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
-    monkeypatch.setattr(passwords, "_COST", 4)
+async def node(leader: Any) -> Any:
     await leader.done("POST", "sys/auth/userpass", {"type": "userpass"})
     await leader.done("POST", "auth/userpass/users/ann", {"password": RIGHT})
     return leader
