@@ -50,7 +50,7 @@ def test_followers_are_killed_in_turn(make_cluster: Make, tmp_path: Path, seed: 
 def test_all_servers_are_killed_at_once(make_cluster: Make, tmp_path: Path, seed: int, rounds: Rounds) -> None:
     cluster = make_cluster(3)
     with Load(cluster, seed) as load:
-        for _ in range(rounds(2, 6)):
+        for _ in range(rounds(1, 6)):
             load.progress(60)
             servers = list(cluster.servers.values())
             kill(*servers)

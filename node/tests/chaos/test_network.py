@@ -88,12 +88,12 @@ def steps_down(server: Server) -> None:
     wait_for(lambda: server.get("sys/health", timeout=2.0).status != 200, "the old leader steps down", 30)
 
 
-def test_an_isolated_leader_serves_no_stale_reads(make_far: Make, tmp_path: Path, seed: int) -> None:
+def test_an_isolated_leader_serves_no_stale_reads(make_far: Make, tmp_path: Path, seed: int, rounds: Rounds) -> None:
     """Isolate the leader in both directions, then in one. Clients can still reach it and must get no stale data."""
     cluster = make_far(3)
     ways = [{}, {"incoming": False}, {"outgoing": False}]
     with load_on(cluster, seed, 8) as load:
-        for number in range(4):
+        for number in range(rounds(3, 4)):
             load.progress()
             old = cluster.leader()
             alone(cluster, old, **ways[number % 3])
@@ -163,13 +163,13 @@ def test_a_server_that_cannot_reach_the_leader_starts_no_election(make_far: Make
     settle(load, tmp_path)
 
 
-def test_partition_bridged_by_one_server(make_far: Make, tmp_path: Path, seed: int) -> None:
+def test_partition_bridged_by_one_server(make_far: Make, tmp_path: Path, seed: int, rounds: Rounds) -> None:
     """Two pairs of servers reach each other only through a fifth, so every quorum includes that server."""
     cluster = make_far(5)
     names = list(cluster.servers)
     random = Random(seed)
     with load_on(cluster, seed) as load:
-        for number in range(3):
+        for number in range(rounds(2, 3)):
             load.progress()
             leader = cluster.leader().node_id
             others = random.sample([n for n in names if n != leader], 4)

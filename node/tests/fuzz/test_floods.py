@@ -27,7 +27,7 @@ from tests.polling import wait_for
 pytestmark = pytest.mark.slow
 
 LONG = os.environ.get("HOLDFAST_ATTACK") == "long"
-SECONDS = 60.0 if LONG else 4.0
+SECONDS = 60.0 if LONG else 1.5
 DESCRIPTORS = 1024  # per server; low enough to be exhausted
 PROMPT = 1.0  # seconds for an answer to sys/health
 

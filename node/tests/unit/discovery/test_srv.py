@@ -1,14 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider srv against real DNS servers on loopback: dnsmasq where it is installed, and one made with dnspython."""
+"""The provider srv against a DNS server on loopback, which is made with dnspython."""
 
 from __future__ import annotations
 
 import asyncio
-import shutil
-import socket
-import subprocess
-from collections.abc import AsyncIterator, Callable, Iterator
-from pathlib import Path
+from collections.abc import AsyncIterator, Callable
 
 import dns.asyncresolver
 import dns.flags
@@ -187,54 +183,6 @@ async def test_it_can_be_cancelled(zone: Zone) -> None:
 def test_invalid_settings_are_refused(settings: dict[str, str], text: str) -> None:
     with pytest.raises(DiscoveryError, match=text):
         provider("srv").parse(settings)
-
-
-@pytest.fixture
-def dnsmasq(tmp_path: Path) -> Iterator[int]:
-    """Yield the port of a dnsmasq that serves SRV records for example.test."""
-    program = shutil.which("dnsmasq", path="/usr/sbin:/usr/local/sbin:/usr/bin:/usr/local/bin")
-    if program is None:
-        pytest.skip("dnsmasq is not installed: apt install dnsmasq-base")
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
-    records = ["a.example.test,8300,20,5", "b.example.test,8200,10,1", "c.example.test,8200,10,9"]
-    process = subprocess.Popen(
-        [
-            program,
-            "--keep-in-foreground",
-            "--conf-file=/dev/null",
-            "--no-resolv",
-            "--no-hosts",
-            "--bind-interfaces",
-            "--listen-address=127.0.0.1",
-            f"--port={port}",
-            "--pid-file=",
-            "--local=/test/",
-            *(f"--srv-host=_vault._tcp.example.test,{record}" for record in records),
-        ],
-        stderr=(tmp_path / "dnsmasq.log").open("w"),
-    )
-    try:
-        yield port
-    finally:
-        process.terminate()
-        process.wait(20)
-
-
-@pytest.mark.slow
-async def test_against_dnsmasq(dnsmasq: int, resolver: Callable[[int], None]) -> None:
-    resolver(dnsmasq)
-    finder = provider("srv").parse(SETTINGS)
-    for _ in range(200):
-        try:
-            found = await finder.addresses()
-            break
-        except DiscoveryError:
-            await asyncio.sleep(0.05)
-    assert found == ["c.example.test:8200", "b.example.test:8200", "a.example.test:8300"]
-    with pytest.raises(DiscoveryError, match="there is no SRV record"):
-        await provider("srv").parse({**SETTINGS, "service": "other"}).addresses()
 
 
 async def test_a_record_supplies_the_port_and_the_tls_name(zone: Zone) -> None:

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +15,6 @@ from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.types import Identity, NotLeader, Server
 from tests.polling import eventually
 from tests.ports import free_ports
-from tests.postgres import Postgres, programs
 
 
 def free_port() -> int:
@@ -90,13 +89,3 @@ async def group(tmp_path: Path) -> AsyncIterator[Group]:
     made = Group(tmp_path)
     yield made
     await made.stop()
-
-
-@pytest.fixture(scope="session")
-def postgres() -> Iterator[Postgres]:
-    """Yield a database server shared by all tests. Each test uses its own tables."""
-    if programs() is None:
-        pytest.skip(Postgres.missing)
-    found = Postgres()
-    yield found
-    found.close()

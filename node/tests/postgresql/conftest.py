@@ -49,3 +49,13 @@ def run(postgres: Postgres, *statements: str) -> list[Any]:
         for statement in statements:
             cursor = connection.execute(statement.encode())
         return cursor.fetchall() if cursor.description else []
+
+
+@pytest.fixture(scope="session")
+def postgres() -> Iterator[Postgres]:
+    """Yield a database server shared by all tests. Each test uses its own tables."""
+    if programs() is None:
+        pytest.skip(Postgres.missing)
+    found = Postgres()
+    yield found
+    found.close()

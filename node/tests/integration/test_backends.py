@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of the `storage.types.Storage` contract on every backend that needs no other server."""
+"""Tests of the `storage.types.Storage` contract on every backend but Raft, including a real PostgreSQL."""
 
 from __future__ import annotations
 
