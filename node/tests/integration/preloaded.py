@@ -14,7 +14,15 @@ from holdfast.__main__ import main
 from holdfast.consensus.transport import clone_guard
 from holdfast.telemetry import redact
 
-for name in ("cli.main", "cli.server", "cli.hardening", "cli.operator", "node", "storage.raft.backend"):
+for name in (
+    "cli.main",
+    "cli.server",
+    "cli.hardening",
+    "cli.operator",
+    "node",
+    "storage.raft.backend",
+    "storage.postgresql.table",
+):
     importlib.import_module(f"holdfast.{name}")
 gc.freeze()
 

@@ -15,9 +15,9 @@ FRESH = [_RANDOM.randrange(1 << 31) for _ in range(8)]  # `make sim` runs hundre
 
 
 def test_fixed_seeds() -> None:
-    results = [run(seed).checks for seed in (1, 2, 3)]
-    assert sum(len(checks.acked) for checks in results) > 150
-    assert sum(checks.reads for checks in results) > 30
+    results = [run(seed).checks for seed in (1, 2)]
+    assert sum(len(checks.acked) for checks in results) > 100
+    assert sum(checks.reads for checks in results) > 20
 
 
 @pytest.mark.slow

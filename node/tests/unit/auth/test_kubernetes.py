@@ -165,6 +165,7 @@ async def test_every_part_of_a_review_is_checked(setup: Setup) -> None:
         assert await setup.status(setup.api.token()) == 403, setup.api.changed
 
 
+@pytest.mark.slow
 async def test_a_burst_of_logins_is_reviewed_at_once(setup: Setup, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(service, "DEADLINE_S", 120)
     monkeypatch.setattr("holdfast.remote.client._READ_TIMEOUT_S", 120)

@@ -288,12 +288,13 @@ def end_of(disk: SimDisk, name: str) -> int:
     return [after for _, _, _, after in replay._records(int(name[4:-4]), disk.read(name))][-1]
 
 
-def test_bit_rot_in_every_region_is_refused_with_file_and_offset() -> None:
+@pytest.mark.parametrize("step", [31, pytest.param(3, marks=pytest.mark.slow)])
+def test_bit_rot_in_every_region_is_refused_with_file_and_offset(step: int) -> None:
     disk, names = several_segments()
     pristine = {name: disk.read(name) for name in names}
     whole = replay.recover(disk, SEGMENT)[1].entries
     for name in names:
-        for offset in range(0, end_of(disk, name), 3):
+        for offset in range(0, end_of(disk, name), step):
             disk.rot(name, offset)
             with pytest.raises(WalError) as caught:
                 replay.recover(disk, SEGMENT)
