@@ -6,42 +6,16 @@
 
 from __future__ import annotations
 
-import os
-import secrets
-import typing as t
-
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.modules.on_controller import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.key_files import KEY_OPERATIONS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, use_controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import serve_cipher
 
 MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
-
-
-def copy_key(check_mode: bool, src: str, dest: str) -> bool:
-    """Copy a key file, and return whether that changes `dest`."""
-    if _secret_files.same_content(src, dest):
-        return False
-    if not check_mode:
-        _secret_files.copy(src, dest)
-    return True
-
-
-def generate_seal_key(check_mode: bool, dest: str, like: str = "", force: bool = False) -> bool:
-    """Generate a static seal key, and return whether that changes `dest`. Only `force` replaces an existing one."""
-    if os.path.exists(dest) and not force:
-        return False
-    if not check_mode:
-        _secret_files.write(dest, secrets.token_hex(32).encode(), like)
-    return True
-
-
-# Ansible's copy would write the plaintext to a temporary file.
-KEY_OPERATIONS: dict[str, t.Callable[..., bool]] = {"copy_key": copy_key, "seal_key": generate_seal_key}
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

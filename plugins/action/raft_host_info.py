@@ -9,11 +9,10 @@ from __future__ import annotations
 from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_info import without_failure
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, is_controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import use_local_tmp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
-
-MAX_ERROR_LENGTH = 200
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -27,7 +26,4 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             found = explain_old_python(self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars))
         except AnsibleError as exc:
             found = {"failed": True, "msg": str(exc)}
-        if not found.get("failed"):
-            return {**result, **found}
-        reason = str(found.get("module_stderr") or found.get("module_stdout") or found.get("msg") or "no reason was given")
-        return {**result, "changed": False, "error": " ".join(reason.split())[:MAX_ERROR_LENGTH]}
+        return {**result, **without_failure(found)}

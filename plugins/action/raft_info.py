@@ -12,11 +12,11 @@ without `become`, unless the task has `delegate_to`. Such a task needs no addres
 
 from __future__ import annotations
 
-from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter, _forecast
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import add_needed_policies, moves_to_controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, use_controller, with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import (
@@ -24,7 +24,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_fil
     serve_cipher,
     with_decrypted_files,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -35,11 +34,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         api = self._templar.template(values.get("holdfast_api"))
         if isinstance(api, dict):
             self._task.args = with_api_defaults(self._task.action.rpartition(".")[2], self._task.args, api)
-            if not self._task.delegate_to:
-                if self._task.async_val:
-                    raise AnsibleActionFail(
-                        "with holdfast_api this module runs on the controller, where async has no use: remove async, or set delegate_to"
-                    )
+            if moves_to_controller(bool(self._task.delegate_to), bool(self._task.async_val)):
                 values = use_controller(self, values)
         is_local = self._connection.transport.rpartition(".")[2] == "local"
         if is_local and not can_serve_cipher(self):
@@ -55,9 +50,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
                     result = super().run(tmp, values)
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"
-        if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan := values.get("holdfast_plan"), dict):
-            configures = self._task.action.endswith("api_objects")  # This part of build needs other permissions than the rest.
-            result["msg"] = with_needed_policies(result["msg"], "configure" if configures else str(plan.get("playbook")))
+        add_needed_policies(result, self._task.action, values.get("holdfast_plan"))
         if "forecast" in result:
             _forecast.record(result.pop("forecast"))
         return result

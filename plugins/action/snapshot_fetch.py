@@ -6,20 +6,16 @@
 
 from __future__ import annotations
 
-import hashlib
+import functools
 import json
-import os
-import tempfile
 import time
 
-from ansible import constants
-from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
-from ansible.utils.hashing import secure_hash
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.snapshot_fetch import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.snapshot_fetch import fetch_snapshot
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
@@ -39,23 +35,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             self._remove_tmp_path(self._connection._shell.tmpdir, force=True)
 
     def _run(self, options: Values, task_vars: Values) -> Values:
-        done = self._download(options, task_vars)
-        if done.get("needs") and not self._task.check_mode:
-            install_package(self, task_vars, "rclone")
-            done = {**self._download(options, task_vars), "changed": True}
-        if done.get("needs"):
-            raise RaftError("rclone is not on the PATH of this host, so the stored snapshots cannot be listed. Install the package rclone")
-        if done.get("failed"):
-            return done
-        # Ansible deletes this directory when the playbook ends.
-        path = os.path.join(tempfile.mkdtemp(dir=constants.DEFAULT_LOCAL_TMP), done["file"])
-        try:
-            self._connection.fetch_file(done["path"], path)
-        except (AnsibleError, OSError) as exc:
-            raise RaftError(f"{done['file']} cannot be copied to {path} on the controller; check the free space there: {exc}") from exc
-        if secure_hash(path, hashlib.sha256) != done["sha256"]:
-            raise RaftError(f"{done['file']} was damaged on its way to the controller. Nothing was changed; run again")
-        return {**done, "path": path}
+        download = functools.partial(self._download, options, task_vars)
+        install = functools.partial(install_package, self, task_vars)
+        return fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
 
     def _download(self, options: Values, task_vars: Values) -> Values:
         given = {

@@ -6,25 +6,21 @@
 
 from __future__ import annotations
 
-import base64
+import functools
 import json
 import pathlib
-import re
 import typing as t
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.snapshot_job import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.snapshot_job import apply_job
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, run_module, use_controller, with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import pack
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
 
 POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
-NO_TOKEN_YET = "a sealed server got no snapshot job. After unsealing, run the playbook holdfast.raft.snapshot_schedule"
-CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -41,32 +37,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=SPEC, required_if=[("state", "present", ("url", "schedule"))])
-        if options["state"] != "present":
-            return self._call({**options, "schedule": None}, {}, task_vars)
-        api = self._templar.template(task_vars.get("holdfast_api")) or {}
-        given = {
-            "environment": Schedule.parse(options["schedule"]).environment,
-            "program": base64.b64encode(pack("_backup.job")).decode(),
-            "ca": _certificates(api.get("ca_cert")),
-            "tls_server_name": api.get("tls_server_name") or "",
-            "token": "",
-        }
-        options["schedule"] = {**options["schedule"], "environment": None}
-        done = self._call(options, given, task_vars)
-        if done.get("needs") == "rclone":
-            install_package(self, task_vars, "rclone")
-            done = self._call(options, given, task_vars)
-        if done.get("needs") == "token":
-            try:
-                token = self._new_token(api, task_vars)
-            except RaftError:
-                if not done["sealed"]:
-                    raise
-                return {"changed": False, "warnings": [NO_TOKEN_YET]}
-            done = self._call(options, {**given, "token": token}, task_vars)
-        if done.get("needs"):
-            raise RaftError(f"{done['needs']} was installed, but is not on the PATH of this host")
-        return done
+        return apply_job(
+            options,
+            read_api=lambda: self._templar.template(task_vars.get("holdfast_api")) or {},
+            call=functools.partial(self._call, task_vars=task_vars),
+            install=functools.partial(install_package, self, task_vars),
+            new_token=functools.partial(self._new_token, task_vars=task_vars),
+        )
 
     def _call(self, options: Values, given: Values, task_vars: Values) -> Values:
         arguments = {name: value for name, value in options.items() if value is not None}
@@ -84,12 +61,3 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         finally:
             self._remove_tmp_path(self._connection._shell.tmpdir)
             self._connection = host_connection
-
-
-def _certificates(path: str | None) -> str:
-    """Return the certificates in a PEM file on the controller, without anything else that the file holds."""
-    try:
-        text = pathlib.Path(path).expanduser().read_text(encoding="utf-8", errors="replace") if path else ""
-    except OSError as exc:
-        raise RaftError(f"the cluster's CA {path} cannot be read: {exc.strerror}") from exc
-    return "".join(f"{certificate}\n" for certificate in CERTIFICATE.findall(text))

@@ -9,10 +9,10 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from cryptography.hazmat.primitives import serialization
 
-from ansible_collections.holdfast.raft.plugins.action.holdfast_node import _content
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import load_certificate
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_secrets import read_pem
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 
 
@@ -25,4 +25,4 @@ def test_a_der_certificate_is_refused_with_a_conversion_command(tmp_path: pathli
     path.write_bytes(certificate.public_bytes(serialization.Encoding.DER))
     options = {"tls_cert_src": str(path), "tls_cert_content": ""}
     with pytest.raises(RaftError, match=f"is DER: openssl x509 -inform DER -in '{path}' -out NEW. Nothing was changed"):
-        _content(DataLoader(), options, "tls_cert", dry)
+        read_pem(DataLoader(), options, "tls_cert", dry)

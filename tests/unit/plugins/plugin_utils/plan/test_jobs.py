@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, validation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import runner
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan
 
 LOST = "/runner/lost"
@@ -160,3 +161,55 @@ def test_an_interrupted_first_build_can_continue(job):
         jobs.check_home(job("build"), servers())
     jobs.mark_new_home(job("build"), servers(False, ""), {"initialized": False})
     jobs.check_home(job("build"), servers())
+
+
+@pytest.mark.parametrize("rotates", [False, True])
+@pytest.mark.parametrize(("initialized", "variables"), [(True, {}), (False, {"hosts": STOPPED})])
+def test_a_job_may_use_a_copy_of_the_ca_but_not_rotate_it(job, tmp_path, monkeypatch, rotates, initialized, variables):
+    monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", str(tmp_path))
+    (tmp_path / "pki").mkdir()
+    (tmp_path / "pki" / "ca.key").touch()
+    planned = {"initialized": initialized, "certificates_due": True, "pki": {"ca_rotation": rotates}}
+    with outcome(rotates, "ca.key would be written"):
+        jobs.check_planned_keys(job("rotate_certificates", **variables), planned)
+
+
+@pytest.fixture
+def run_step(monkeypatch):
+    """Provide a function that runs the checks around a step with a preset result, while no server responds."""
+
+    def run(job_plan, name, result=(), generated=()):
+        monkeypatch.setattr(runner, "step", lambda *names: lambda *arguments: result)
+        return runner.run_step(job_plan, name, {"playbook": job_plan.playbook}, servers(False, ""), generated)
+
+    return run
+
+
+@pytest.mark.parametrize("step", ["read", "plan"])
+def test_a_job_is_checked_before_and_after_the_hosts_are_inspected(job, run_step, step):
+    run_step(job("build"), step)
+    with pytest.raises(RaftError, match="has none of the files"):
+        run_step(job("build", hosts=STOPPED), step)
+    with pytest.raises(RaftError, match="has generated"):
+        run_step(job("build"), step, generated=[LOST])
+
+
+def test_the_keys_of_a_plan_are_checked(job, run_step):
+    build = job("build", holdfast_home=LOST, holdfast_seal={"static": {}}, holdfast_allow_ephemeral=True)
+    with pytest.raises(RaftError, match="only the keys of a new cluster"):
+        run_step(build, "plan", {"initialized": True, "seal_key_due": True})
+
+
+@pytest.mark.parametrize(
+    ("playbook", "step", "result", "marked"),
+    [
+        ("build", "plan", {"initialized": False}, True),
+        ("grow", "plan", {"initialized": False}, False),
+        ("build", "show", {"key_fault": ""}, True),
+        ("build", "show", {"key_fault": "wrong keys"}, False),
+        ("status", "show", {"key_fault": ""}, False),
+    ],
+)
+def test_a_home_is_marked_for_a_new_cluster_or_with_valid_keys(job, run_step, tmp_path, playbook, step, result, marked):
+    run_step(job(playbook), step, result)
+    assert (tmp_path / "cluster.json").exists() == marked

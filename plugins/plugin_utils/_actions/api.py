@@ -1,0 +1,30 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The decisions of the action that all modules which call the API share. No I/O."""
+
+from __future__ import annotations
+
+from ansible.errors import AnsibleActionFail
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
+
+
+def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
+    """Return whether a task with holdfast_api runs on the controller. Raise AnsibleActionFail if it cannot."""
+    if is_delegated:
+        return False
+    if is_async:
+        raise AnsibleActionFail(
+            "with holdfast_api this module runs on the controller, where async has no use: remove async, or set delegate_to"
+        )
+    return True
+
+
+def add_needed_policies(result: Values, module: str, plan: object) -> None:
+    """Add the policies that the running playbook needs to a result that reports a denied request."""
+    if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan, dict):
+        configures = module.endswith("api_objects")  # This part of build needs other permissions than the rest.
+        result["msg"] = with_needed_policies(result["msg"], "configure" if configures else str(plan.get("playbook")))

@@ -1,0 +1,176 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The decisions of holdfast_node's action: what the host is asked, and what is copied to it."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import hmac
+import json
+import secrets
+import typing as t
+
+from ansible.module_utils.parsing.convert_bool import boolean
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import url
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import PYTHON_PACKAGE
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _forecast
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_options import validate
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_secrets import check_certificate, read_pem, seal_with_keys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Packages
+
+SCHEDULING = ("build", "grow", "upgrade", "rotate_certificates")  # These playbooks end by installing the snapshot job.
+TLS = ("tls_ca", "tls_cert", "tls_key")
+# Options that are used on the controller and not passed to the module.
+CONTROLLER_OPTIONS = (
+    "archive",
+    "archive_cache",
+    "extras",
+    "seen",
+    "seal_key_src",
+    "previous_seal_key_src",
+    *(f"{name}_src" for name in TLS),
+)
+# A random key for this run, shared by the forked workers. It keeps secrets from being guessed from the digest in a result.
+SALT = secrets.token_bytes(32)
+
+
+class Host(t.Protocol):
+    """The task's host."""
+
+    def execute(self, arguments: Values) -> Values:
+        """Run the module holdfast_node, and return its result."""
+
+    def upload(self, archive: str) -> str:
+        """Copy a file to the host, and return its path there."""
+
+    def processor(self) -> str:
+        """Return the kernel's name for the processor."""
+
+    def offers(self, package: str) -> bool:
+        """Return whether the package manager is known to have a package."""
+
+    def check_offered(self, package: str) -> None:
+        """Raise RaftError if the package manager is known to lack a package."""
+
+    def install(self, package: str) -> None:
+        """Install a package of the operating system."""
+
+
+@dataclasses.dataclass
+class NodeTask:
+    """One task of holdfast_node. `templar` and `loader` are Ansible's."""
+
+    host: Host
+    task_vars: Values
+    check_mode: bool
+    templar: t.Any
+    loader: t.Any
+    warn: t.Callable[[str], None]
+
+    def check_role_variables(self, options: Values) -> None:
+        """Validate the variables of a user's play that calls the role. The collection's playbooks do that earlier."""
+        if _forecast.is_users_play(self.task_vars):
+            if errors := cut_value_errors():
+                raise RaftError(f"{'; '.join(errors)}. Nothing was changed")
+            for warning in ignored_variable_warnings(self.task_vars):
+                self.warn(warning)
+            if options["state"] == "present" and "holdfast_plan" not in self.task_vars:
+                check_templates(self.templar, self.task_vars["inventory_hostname"], self.task_vars, used_by("build"))
+
+    def run(self, options: Values, task_arguments: Values) -> Values:
+        """Run the module as often as needed. `options` are the task's arguments with their defaults."""
+        arguments = {name: value for name, value in task_arguments.items() if name not in CONTROLLER_OPTIONS}
+        if options["state"] in ("absent", "previous"):
+            return self._call(arguments)
+        dry = self.check_mode or options["state"] == "planned"
+        auto_join, pgp_keys, reboot, checksum = (
+            self.templar.template(self.task_vars.get(f"holdfast_{name}"))
+            for name in ("auto_join", "pgp_keys", "reboot", "release_checksum")
+        )
+        if checksum and options["archive"] == "auto":
+            raise RaftError("holdfast_release_checksum is set, but no holdfast_release names a file to verify. Nothing was changed")
+        variables, seen, processor = RunVariables(Templated(self.task_vars, self.templar.template)), options["seen"] or {}, ""
+        if download.is_download(options["archive"]):
+            places = variables.text("holdfast_release_mirror"), variables.text("holdfast_release_key")
+            source, processor = (
+                download.Source(options["archive"], str(checksum or ""), *places),
+                seen.get("processor") or self.host.processor(),
+            )
+            options["archive"] = download.fetch(source, processor, options["archive_cache"])
+        elif checksum:
+            verify(options["archive"], str(checksum))
+        needed = {options["storage"]: options["storage"] != "raft", "pgp": bool(pgp_keys)}
+        extras = [*options["extras"], *(extra for extra, wanted in needed.items() if wanted)]
+        packages = Packages(options["archive"], extras, options["archive_cache"])
+        package = packages.described()
+        validate(options, package, auto_join, pgp=needed["pgp"])
+        contents = {name: read_pem(self.loader, options, name, dry) for name in TLS}
+        if not dry:
+            check_certificate(options, contents)
+        given: Values = {"version": package.version, "extras": package.extras, "path": "", "release": list(package.release or ())}
+        # With holdfast_reboot, rolling_restart only inspects the host and installs nothing.
+        given["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
+        given.update({short: bool(options[f"{name}_src"] or contents[name]) for short, name in (("ca", "tls_ca"), ("tls", "tls_cert"))})
+        arguments.update(
+            service_environment=options["service_environment"], seal=seal_with_keys(self.loader, options, dry), audit=options["audit"]
+        )
+        arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=given)
+        digest = _digest(arguments)
+        settled = seen.get("running") and not seen.get("planned") and not seen.get("restart")
+        if seen.get("digest") == digest and settled and options["state"] == "present":
+            return {**seen, "changed": False, "done": []}
+        # If the inspection has shown that the archive is needed, the host is not asked again.
+        done = seen if seen.get("archive_for") and not dry else self._call(arguments)
+        if "archive_for" in done and not dry:  # It is empty for a release file, which has one platform.
+            given["path"] = self.host.upload(packages.built(done["archive_for"]).path)
+            given["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
+            done = self._call(arguments)
+        plan = self.task_vars.get("holdfast_plan") or {}
+        if done.get("lacks_rclone") and plan.get("schedule") == "present" and plan.get("playbook") in SCHEDULING:
+            self.host.check_offered("rclone")
+        self._announce(options, done)
+        return {**done, "digest": digest, "processor": processor}
+
+    def _announce(self, options: Values, result: Values) -> None:
+        """Warn of a change that waits for a restart. In check mode, record a start for the later tasks."""
+        if result.get("restart") and _forecast.is_users_play(self.task_vars):
+            self.warn(
+                f"{self.task_vars['inventory_hostname']} keeps its old configuration and version until the role restarts "
+                "it. --diff shows the change. To apply it, run the role with holdfast_node_restart=true on one "
+                "server at a time, and unseal each"
+            )
+        if self.check_mode and "start" in result.get("done", ()):
+            address = url(options["api_addr"])
+            _forecast.record({"started": [address], "empty": [] if result["has_data"] else [address]})
+
+    def _call(self, arguments: Values) -> Values:
+        """Run the module. If the host has no Python for the holdfast server and dnf offers one, install that or plan to."""
+        done = explain_old_python(self.host.execute(arguments))
+        if not (done.get("lacks_python") and self.host.offers(PYTHON_PACKAGE)):
+            return done
+        self.warn(f"{self.task_vars['inventory_hostname']} has no Python for the holdfast server, so it gets {PYTHON_PACKAGE} from dnf")
+        if self.check_mode or arguments.get("state") == "planned":
+            arguments = {**arguments, "_given": {**arguments["_given"], "gets_python": True}}
+        else:
+            self.host.install(PYTHON_PACKAGE)
+        return self.host.execute(arguments)
+
+
+def _digest(arguments: Values) -> str:
+    """Return a hash of the holdfast_node arguments, to recognize a later task of this run that requests the same configuration."""
+    text = json.dumps({name: value for name, value in arguments.items() if name not in ("state", "restart")}, sort_keys=True, default=str)
+    return hmac.new(SALT, text.encode(), hashlib.sha256).hexdigest()

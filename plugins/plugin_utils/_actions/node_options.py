@@ -1,0 +1,55 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The validation of holdfast_node's options against the package to install. No I/O."""
+
+from __future__ import annotations
+
+import json
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Package
+
+
+def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> None:
+    """Raise RaftError if a server could not run with these options.
+
+    `auto_join` is the expression that the playbooks use for joins. `pgp` is true if a new cluster's unseal keys are encrypted.
+    """
+    variables = json.loads(options["service_environment"])
+    stanzas = [{key: value for key, value in stanza.items() if value is not None} for stanza in options["retry_join"]]
+    found = [f"holdfast_retry_join: {fault}" for fault in validation.retry_join_errors(stanzas)]
+    found += [f"holdfast_environment: {fault}" for fault in validation.environment_errors(variables)]
+    found += [f"holdfast_node_hcl: {fault}" for fault in validation.hcl_errors(options["hcl"], options["settings"])]
+    if not found:
+        found = validation.storage_errors(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
+    if found:
+        raise RaftError(f"the configuration cannot be used: {'; '.join(found)}. Nothing was changed")
+    server = package.release.server if package.release else HOLDFAST.name
+    fault = validation.seal_or_audit_error(json.loads(options["seal"]), json.loads(options["audit"]), server, package.version)
+    if fault:
+        raise RaftError(f"{fault}. Nothing was changed")
+    if package.release:
+        fault = validation.release_error(package.release, options["storage"], options["non_voter"])
+        names = [*options["settings"], *(item.name for item in hcl.parse(options["hcl"]))]
+        fault = fault or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names)
+        if fault:
+            raise RaftError(f"{fault}. Nothing was changed")
+        return  # OpenBao and Vault need no extras.
+    expressions = [str(stanza.get("auto_join") or "") for stanza in stanzas] + [str(auto_join or "")]
+    missing = validation.needed_extras(expressions, options["storage"], package.extras, json.loads(options["seal"]))
+    if pgp and "pgp" not in package.extras:
+        missing.append("holdfast_pgp_keys needs the extra pgp")
+    if missing:
+        way = (
+            "List them in holdfast_extras"
+            if options["archive"] == "auto"
+            else 'Build an archive that includes them: make dist EXTRAS="..."'
+        )
+        raise RaftError(f"the configuration needs extras that the holdfast archive lacks: {'; '.join(missing)}. Nothing was changed. {way}")

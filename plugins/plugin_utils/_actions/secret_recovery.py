@@ -1,0 +1,109 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The decisions of secret_recovery's action: which snapshots are searched, and what is written."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import read_table
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
+from ansible_collections.holdfast.raft.plugins.module_utils._items import report
+from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
+from ansible_collections.holdfast.raft.plugins.module_utils._items.live import Live
+from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
+from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import MISSING
+from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs as inputs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Snapshot
+
+
+class RecoveryTask:
+    """One run. `search` takes the items and a time limit, and `progress` the current activity. `display` is Ansible's."""
+
+    def __init__(
+        self,
+        variables: RunVariables,
+        check_mode: bool,
+        search: t.Callable[[list[str], int], dict[str, Snapshot]],
+        display: t.Any,
+        progress: t.Callable[[str], None],
+    ) -> None:
+        self._variables = variables
+        self._check_mode = check_mode
+        self._search = search
+        self._display = display
+        self._report = progress
+        self._has_written = False
+
+    def recover(self, live: Live) -> Values:
+        """Recover holdfast_items, and return the task's result."""
+        variables = self._variables
+        wanted = Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
+        overwrite, journal = variables.flag("holdfast_items_overwrite"), Journal(variables.value("holdfast_plan")["home"], wanted)
+        read_table(live.leader)  # A wrong token fails here, before the long search.
+        before = parse_time(variables.text("holdfast_items_before"))
+        if journal.before and not before:
+            self._display.display(f"Snapshots after that of an interrupted run are not searched. To start again, delete {journal.path}")
+        chosen = self._search(list(wanted.targets), before or journal.before)
+        recovery = Recovery(live, wanted, overwrite, self._report)
+        recovery.compare({item: snapshot.items[item] for item, snapshot in chosen.items()}, journal.unfinished)
+        lines = ["This continues an interrupted run"] if journal.before else []
+        if before:
+            lines.append(report.time_limit(before))
+        try:
+            recovery.check_permissions()
+        except Forbidden as exc:
+            if not self._check_mode:
+                raise
+            self._display.warning(f"a run without --check would fail: {exc}")
+        if not self._check_mode:
+            self._write(recovery, journal, max(snapshot.made for snapshot in chosen.values()) + 1)
+        for item, snapshot in chosen.items():
+            lines.append(f"{item} from {snapshot}")
+            lines += report.item_lines(recovery.objects[item], snapshot.items[item].get("deleted", ()), overwrite)
+        objects = [one for own in recovery.objects.values() for one in own]
+        is_suspect = not recovery.due or any(snapshot.items[item].get("deleted") for item, snapshot in chosen.items())
+        lines += report.summary(objects, overwrite, is_suspect and any(snapshot.older for snapshot in chosen.values()))
+        changed = any(not one.has_conflict for one in recovery.due)
+        return {"changed": changed, "lines": lines, "counts": report.counts(objects)}
+
+    def _write(self, recovery: Recovery, journal: Journal, before: int) -> None:
+        if recovery.due:
+            try:
+                journal.begin(before, [one.name for one in recovery.due if one.state == MISSING])
+            except OSError as exc:
+                self._display.warning(
+                    f"holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, repeat it with the same snapshot"
+                )
+            self._has_written = True
+            recovery.write()
+        journal.end()
+
+    def failure(self, exc: Exception, token_source: str) -> Values:
+        """Return the task's result after an error."""
+        cause = f"{exc}{token_source} (see docs/recover-secrets.md)" if isinstance(exc, Forbidden) else str(exc)
+        outcome = "Repeat the run to recover the rest" if self._has_written else "Nothing was written"
+        return {"failed": True, "changed": self._has_written, "msg": f"{cause.rstrip('.')}. {outcome}"}
+
+
+def search_inputs(variables: RunVariables, loader: t.Any) -> tuple[Values, list[Values]]:
+    """Return the options for opening snapshots, and the sets of keys to try."""
+    plan, seal = variables.value("holdfast_plan"), variables.value("holdfast_seal") or {}
+    options = {
+        **plan["drill"],
+        "cluster_name": plan["name"],
+        "schedule": None if plan["drill"]["path"] else variables.value("holdfast_snapshot_schedule"),
+        "seal": seal,
+        "static_seal": seal.get("static") or {},
+        "timeout": variables.number("holdfast_restore_timeout", 600),
+    }
+    keys = [inputs.keys(loader, options)]
+    if variables.text("holdfast_restore_shares_file"):
+        current = inputs.keys(loader, {**options, **{name: plan["api"][name] for name in ("shares_file", "shares_command")}})
+        keys += [current] if current.get("shares") and current not in keys else []
+    return options, keys

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the small decisions of the actions for key files, API calls, inspections and migration steps."""
+
+from __future__ import annotations
+
+from unittest import mock
+
+import pytest
+from ansible.errors import AnsibleActionFail
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import TOKEN_USED
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import api, host_info, key_files, migration
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+
+
+@pytest.mark.parametrize("check_mode", [False, True])
+@pytest.mark.parametrize(("options", "changed"), [({}, False), ({"force": True}, True)])
+def test_only_force_replaces_a_seal_key(tmp_path, check_mode, options, changed):
+    path = tmp_path / "key"
+    assert key_files.generate_seal_key(False, str(path))
+    key = path.read_text()
+    assert len(bytes.fromhex(key)) == 32
+    assert key_files.generate_seal_key(check_mode, str(path), **options) == changed
+    assert (path.read_text() != key) == (changed and not check_mode)
+
+
+def test_a_key_is_copied_once_and_not_in_check_mode(tmp_path):
+    (tmp_path / "key").write_text("new")
+    (tmp_path / "copy").write_text("old")
+    for check_mode, changed, content in ((True, True, "old"), (False, True, "new"), (False, False, "new")):
+        assert key_files.copy_key(check_mode, f"{tmp_path}/key", f"{tmp_path}/copy") == changed
+        assert (tmp_path / "copy").read_text() == content
+
+
+def test_only_a_delegated_call_may_be_asynchronous():
+    assert api.moves_to_controller(is_delegated=False, is_async=False)
+    assert not api.moves_to_controller(is_delegated=True, is_async=True)
+    with pytest.raises(AnsibleActionFail, match="remove async"):
+        api.moves_to_controller(is_delegated=False, is_async=True)
+
+
+@pytest.mark.parametrize(("module", "advice"), [("raft_peer", "holdfast-members"), ("api_objects", "holdfast_config")])
+def test_a_denied_call_in_a_playbook_names_its_policy(module, advice):
+    result = {"failed": True, "msg": TOKEN_USED}
+    api.add_needed_policies(result, module, None)
+    assert result["msg"] == TOKEN_USED
+    api.add_needed_policies(result, module, {"playbook": "build"})
+    assert advice in result["msg"]
+
+
+@pytest.mark.parametrize(
+    ("result", "error"),
+    [({}, "no reason was given"), ({"msg": "a", "module_stderr": "b\n c"}, "b c"), ({"msg": "a" * 300}, "a" * 200)],
+)
+def test_a_failed_inspection_returns_its_cause(result, error):
+    assert host_info.without_failure(result) == result
+    assert host_info.without_failure({**result, "failed": True}) == {"changed": False, "error": error}
+
+
+@pytest.mark.parametrize(
+    ("check_mode", "step", "runs"),
+    [(True, "plan", True), (True, "freeze", False), (False, "freeze", True)],
+)
+def test_a_migration_step_repeats_no_order_and_only_plans_in_check_mode(monkeypatch, check_mode, step, runs):
+    stages = mock.Mock(plan=dict, freeze=dict, plays=dict, changed=True)
+    monkeypatch.setattr(migration, "Clusters", mock.Mock())
+    monkeypatch.setattr(migration, "Migration", lambda *arguments: stages)
+    orders = {"stopping": ["n1"], "starting": ["n2"], "rejoining": ["n3"], "keys_due": True}
+    result = migration.run_step(plan(check_mode=check_mode), step, {"name": "prod", **orders}, None, None)
+    assert (result["changed"], result["name"]) == (runs, "prod")
+    assert not any(result[name] for name in orders)
+
+
+@pytest.mark.parametrize(("module", "checks"), [("raft_snapshot", False), ("raft_unseal", True)])
+def test_a_migration_leaves_check_mode_only_for_temporary_files(module, checks):
+    assert migration.in_check_mode(plan(check_mode=True), module) == checks
+    assert not migration.in_check_mode(plan(), module)
