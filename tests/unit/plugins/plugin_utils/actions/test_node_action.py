@@ -117,6 +117,30 @@ def test_a_release_needs_no_extras_but_has_its_own_limits(package, options, mess
         node_options.validate({**DEFAULTS, **options}, package, "", pgp=False)
 
 
+def test_a_cut_extra_variable_stops_a_users_play(monkeypatch):
+    monkeypatch.setattr(node, "cut_value_errors", lambda: ["a value was cut"])
+    new_task(_hf_me={}).check_role_variables({"state": "absent"})
+    with pytest.raises(RaftError, match="a value was cut"):
+        new_task().check_role_variables({"state": "absent"})
+
+
+def test_a_download_gets_the_operators_checksum_mirror_and_key(monkeypatch):
+    monkeypatch.setattr(node.download, "fetch", mock.Mock())
+    task = new_task(holdfast_release_checksum="sum", holdfast_release_mirror="mirror", holdfast_release_key="key")
+    run(task, archive="vault 2.0.1", archive_cache="/cache", seen={"processor": "aarch64"})
+    node.download.fetch.assert_called_once_with(("vault 2.0.1", "sum", "mirror", "key"), "aarch64", "/cache")
+
+
+@pytest.mark.parametrize(
+    ("state", "reboot", "only_inspects"),
+    [("planned", "true", True), ("planned", "false", False), ("present", "true", False)],
+)
+def test_only_the_plan_of_a_reboot_ignores_conflicts(state, reboot, only_inspects):
+    task = new_task(holdfast_reboot=reboot)
+    run(task, state=state)
+    assert task.host.execute.call_args[0][0]["_given"]["looks"] == only_inspects
+
+
 def test_a_dry_run_needs_no_file_that_a_real_run_generates():
     task = new_task(check_mode=True)
     run(task, tls_cert_src="/missing/cert", seal='{"static": {}}', seal_key_src="/missing/key")

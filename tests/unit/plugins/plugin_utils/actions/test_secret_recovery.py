@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Unreachable
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import secret_recovery
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Snapshot
@@ -30,11 +30,12 @@ class Cluster:
 
     def __init__(self, home):
         self.home = home
+        self.mounts = MOUNTS
         self.stored, self.meanwhile, self.errors = {}, {}, {}
         self.writes, self.time_limits = [], []
         self.capabilities = ["root"]
         self.display = mock.Mock()
-        self.leader = mock.Mock(get=lambda path: mock.Mock(data=MOUNTS), put=self._check_capabilities)
+        self.leader = mock.Mock(get=lambda path: mock.Mock(data=self.mounts), put=self._check_capabilities)
         self.task = None
 
     def _check_capabilities(self, path, body):
@@ -43,7 +44,7 @@ class Cluster:
 
     def _search(self, items, before):
         self.time_limits.append(before)
-        return dict.fromkeys(items, Snapshot("a.snap", SAVED_AT, items=ITEMS))
+        return {item: Snapshot("a.snap", SAVED_AT - age, items=ITEMS) for age, item in enumerate(items)}
 
     def read(self, path, query=""):
         return self.stored.get(path + query)
@@ -64,10 +65,10 @@ class Cluster:
         self.task = secret_recovery.RecoveryTask(RunVariables(variables), check_mode, self._search, self.display, print)
         return self.task.recover(self)
 
-    def interrupt_a_run(self):
-        self.errors[DATA] = Unreachable("no leader")
+    def interrupt_a_run(self, at=DATA, **options):
+        self.errors[at] = Unreachable("no leader")
         with pytest.raises(Unreachable):
-            self.recover()
+            self.recover(**options)
 
     @property
     def written_paths(self):
@@ -151,6 +152,41 @@ def test_a_resumed_run_completes_only_its_own_history(cluster, value, paths):
     cluster.stored = versioned(value)
     cluster.recover()
     assert cluster.written_paths == paths
+
+
+def test_a_resumed_run_reaches_the_snapshots_of_all_items(cluster):
+    cluster.interrupt_a_run(items="kv/app,v1/app")
+    cluster.recover("kv/app,v1/app")
+    assert cluster.time_limits == [0, SAVED_AT + 1]
+
+
+def test_consent_does_not_outlast_an_interrupted_run(cluster):
+    cluster.stored = versioned("first")
+    cluster.interrupt_a_run(overwrite=True)
+    assert not cluster.recover()["changed"]
+
+
+@pytest.mark.parametrize(("settings", "paths"), [({}, ["kv/config"]), ({"max_versions": 50}, [])])
+def test_a_resumed_run_configures_only_an_untouched_mount(cluster, settings, paths):
+    cluster.mounts = {}
+    cluster.interrupt_a_run(at="kv/config", items="kv/")
+    cluster.mounts = MOUNTS
+    cluster.stored = {"kv/config": settings}
+    cluster.recover("kv/")
+    assert cluster.written_paths == paths
+
+
+@pytest.mark.parametrize(
+    ("mounts", "message"),
+    [({"kv/": {"type": "pki"}}, "is a pki mount"), ({"kv/inner/": {"type": "kv"}}, "is a mount now"), ({}, "taken")],
+)
+def test_nothing_is_written_into_another_mount(cluster, mounts, message):
+    cluster.mounts = mounts
+    cluster.meanwhile = {"sys/mounts/kv": MOUNTS["v1/"]}
+    cluster.errors["sys/mounts/kv"] = ApiError("taken", 400, "", ["path is already in use"])
+    with pytest.raises(RaftError, match=message):
+        cluster.recover()
+    assert not cluster.writes
 
 
 def test_a_failure_after_a_write_is_reported_as_a_change(cluster):

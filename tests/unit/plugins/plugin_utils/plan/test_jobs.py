@@ -156,6 +156,7 @@ def test_a_home_is_adopted_once_and_no_token_is_sent(job, tmp_path):
 
 
 def test_an_interrupted_first_build_can_continue(job):
+    jobs.mark_new_home(job("build", hosts=STOPPED), servers(False, ""), {"initialized": False})
     jobs.mark_new_home(job("build"), servers(False, ""), {"initialized": True})
     with pytest.raises(RaftError, match="has none of the files"):
         jobs.check_home(job("build"), servers())

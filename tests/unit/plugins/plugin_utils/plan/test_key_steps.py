@@ -259,3 +259,11 @@ def test_a_cluster_counts_as_rebuilt_only_if_it_rejects_the_snapshots_keys(home,
 def test_a_restore_says_what_is_left_to_do(home, result, variables, true):
     found = home.run("restore", "end", earlier={"resumed": False}, result=result, **variables)
     assert {name for name in ("retired_keys", "unused_database") if found[name]} == true
+
+
+@pytest.mark.parametrize("remedy", ["restart", "rejoin"])
+@pytest.mark.parametrize("inspection", [{}, {"pid": 1}, {"has_data": True}])
+def test_a_restore_repairs_no_follower_whose_server_was_not_found(remedy, inspection):
+    result = {"msg": "n1 is behind", remedy: ["https://n1:8200"]}
+    with pytest.raises(RaftError, match="if it can log in to those hosts"):
+        step("restore", "verify")(plan("restore", hosts={"n1": {"_hf_host": inspection}}, result=result), Servers(), {})
