@@ -9,6 +9,7 @@ import pathlib
 import time
 
 TOP = "holdfast-hosts"
+ABANDONED_S = 86400  # A younger group may belong to a scenario that runs beside this one.
 JOIN = 'for group in $GROUPS_OF_MACHINE; do echo $$ > "$group/cgroup.procs"; done; exec "$@"'
 
 
@@ -36,9 +37,13 @@ def remove(place: pathlib.Path) -> None:
     deadline = time.monotonic() + 10
     while True:
         for tree in trees():
-            for group, _groups, _files in os.walk(tree, topdown=False):
+            for machine in tree.glob("*"):
                 with contextlib.suppress(OSError):
-                    os.rmdir(group)
+                    if machine.name.startswith(f"{name(place)}-") or machine.stat().st_mtime < time.time() - ABANDONED_S:
+                        for group, _groups, _files in os.walk(machine, topdown=False):
+                            os.rmdir(group)
+            with contextlib.suppress(OSError):
+                tree.rmdir()
         if not any(list(tree.glob(f"{name(place)}-*")) for tree in trees()) or time.monotonic() > deadline:
             return
         time.sleep(0.1)
