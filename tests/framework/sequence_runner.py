@@ -14,7 +14,6 @@ import itertools
 import json
 import os
 import pathlib
-import random
 import re
 import shutil
 import signal
@@ -24,6 +23,7 @@ import typing as t
 import requests
 
 from framework.processes import FAST
+from framework.sequence_steps import HOSTS, Step
 from framework.single_server import Api, SingleServer, shares_in
 from framework.waiting import until
 from tools.local_cluster import LocalCluster, PlayFailed
@@ -52,8 +52,8 @@ class State:
 class Sequence:
     """One cluster of one or three servers, its model, and an operator who knows only what the playbooks say."""
 
-    def __init__(self, product: Product, seed: int, home: pathlib.Path) -> None:
-        self.product, self.home, self.random = product, home, random.Random(seed)
+    def __init__(self, product: Product, home: pathlib.Path) -> None:
+        self.product, self.home = product, home
         self.cluster = LocalCluster(home, product.archive)
         self.cluster.variables = {"holdfast_secret_shares": 3, "holdfast_secret_threshold": 2}
         if not product.is_holdfast:
@@ -67,16 +67,12 @@ class Sequence:
         self.history: list[str] = []
         self.numbers = itertools.count()
 
-    def run(self, length: int) -> None:
-        """Build the cluster, take `length` random steps, and kill every server at the end."""
+    def run(self, steps: t.Iterable[Step]) -> None:
+        """Take the steps, and kill every server at the end."""
         try:
-            self.build()
-            self.check()
-            for _number in range(length):
-                weights = self.weights()
-                (step,) = self.random.choices(list(weights), list(weights.values()))
-                self.history.append(step)
-                getattr(self, step)()
+            for step in steps:
+                self.history.append(" ".join([step.name, *map(str, step.arguments)]))
+                getattr(self, step.name)(*step.arguments)
                 self.check()
             self.power_failure()
         finally:
@@ -85,27 +81,11 @@ class Sequence:
                 self.cluster.stop(running.parent.name)
             shutil.rmtree(self.home / "cluster" / "opt", ignore_errors=True)
 
-    def weights(self) -> dict[str, int]:
-        """Return how likely each step is. A restore is most interesting when the keys have changed since a snapshot."""
-        now = self.state()
-        other_keys = any(saved.seal == now.seal and saved.shares != now.shares for saved in self.snapshots.values())
-        return {
-            "snapshot": 2,
-            "restore": 10 if other_keys else 2,
-            "rekey": 4,
-            "rotate_seal_key": 4 if self.seal == "static" else 0,
-            "migrate": 3,
-            "restart": 1,
-            "grow": 1 if len(self.hosts) == 1 else 0,
-            "shrink": 3 if len(self.hosts) == 3 else 0,
-        }
-
     # The steps
 
-    def build(self) -> None:
-        self.hosts = self.random.choice([["n1"], ["n1"], ["n1", "n2", "n3"]])
-        self.set_seal(self.random.choice(["shamir", *self.product.seals]))
-        self.history.append(f"build {len(self.hosts)} {self.seal}")
+    def build(self, size: int, seal: str) -> None:
+        self.hosts = list(HOSTS[:size])
+        self.set_seal(seal)
         self.play("build")
         self.leader().request("POST", "sys/mounts/kv", {"type": "kv"}).raise_for_status()
         until(self.write)
@@ -117,11 +97,10 @@ class Sequence:
         self.play("snapshot", holdfast_snapshot_file=path)
         self.snapshots[path] = self.state()
 
-    def restore(self) -> None:
+    def restore(self, index: int) -> None:
         """Restore without keys first. If that is refused, pass the keys that the summary named."""
-        path, saved = self.random.choice(list(self.snapshots.items()))
+        path, saved = list(self.snapshots.items())[index]
         before = self.state()
-        self.history[-1] += f" {list(self.snapshots).index(path)}"
         try:
             output = self.play("restore", holdfast_snapshot_file=path)
         except PlayFailed as refusal:
@@ -143,23 +122,22 @@ class Sequence:
         self.written = set(saved.written)
         assert not self.stored() & (before.written - saved.written), "what was written since is gone"
 
-    def rekey(self, **variables: object) -> None:
+    def rekey(self, *numbers: int, **variables: object) -> None:
         before = self.state()
-        if self.product.is_holdfast:  # The others need a restart after a restore that changes the numbers.
-            variables["holdfast_secret_shares"], variables["holdfast_secret_threshold"] = self.random.choice([(1, 1), (3, 2), (5, 3)])
+        if numbers:
+            variables["holdfast_secret_shares"], variables["holdfast_secret_threshold"] = numbers
         with self.writing():
             self.play("rekey", **variables)
         assert not self.leader().makes_a_root_token(sorted(before.shares)), "the old keys are retired"
 
-    def rotate_seal_key(self) -> None:
+    def rotate_seal_key(self, *numbers: int) -> None:
         old = self.seal_key.read_text()
-        self.rekey(holdfast_rotate_seal_key=True)
+        self.rekey(*numbers, holdfast_rotate_seal_key=True)
         assert not [path for path in (self.seal_key, *self.home.glob("cluster/etc/*/*.hcl")) if old in path.read_text()]
 
-    def migrate(self) -> None:
+    def migrate(self, new: str) -> None:
         """Change the seal. The next build or restart removes the disabled block."""
-        old, new = self.seal, self.random.choice([seal for seal in ("shamir", *self.product.seals) if seal != self.seal])
-        self.history[-1] += f" to {new}"
+        old = self.seal
         self.set_seal(new)
         if old != "shamir":
             self.cluster.variables["holdfast_seal"][old] = {**self.product.seals[old], "disabled": True}
@@ -173,12 +151,11 @@ class Sequence:
             self.play("rolling_restart")
 
     def grow(self) -> None:
-        self.hosts = ["n1", "n2", "n3"]
+        self.hosts = list(HOSTS)
         with self.writing():
             self.play("grow")
 
-    def shrink(self) -> None:
-        stays = self.random.choice(self.hosts)
+    def shrink(self, stays: str) -> None:
         with self.writing():
             self.play("shrink", holdfast_remove=[host for host in self.hosts if host != stays], holdfast_confirm="local")
         self.hosts = [stays]

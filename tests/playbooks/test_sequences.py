@@ -1,23 +1,27 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Seeded sequences of snapshot, restore, rekey, seal migration, restart, grow and shrink, on holdfast and on the server of BAO_BIN.
 
-CI runs one seed for each product, and `make gates` all of them. A failure prints the steps; `-k holdfast-07` repeats them.
+CI runs one seed, `make gates` eight for each product, and `make nightly` new ones. A failure prints the steps.
+HOLDFAST_SEQUENCES="7 4711" selects other seeds.
 """
 
 from __future__ import annotations
 
 import contextlib
+import os
 import pathlib
 import typing as t
 
 import pytest
-from framework.products import LIVE
+from framework.products import IS_VAULT, LIVE
 from framework.sequence_runner import Product, Sequence
+from framework.sequence_steps import covering_seeds, draw
 from framework.single_server import HOLDFAST, transit_seal
 
 from tools.live_server import release
 
-SEEDS, STEPS = 30, 4
+CANDIDATES, SEED_COUNT = range(30), 8
+SEALS = {"holdfast": ["static"], "live": ["transit"] if IS_VAULT else ["static", "transit"]}
 IN_CI = ("holdfast", 12)  # It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
 
 
@@ -30,8 +34,15 @@ def product(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     with contextlib.ExitStack() as stack:
         archive = release(LIVE, home)
         stack.callback(archive.unlink)
-        static = {} if archive.name.startswith("vault") else {"static": {}}
+        static = {} if IS_VAULT else {"static": {}}
         yield Product(LIVE, str(archive), {**static, "transit": stack.enter_context(transit_seal(LIVE, home))}, is_holdfast=False)
+
+
+def seeds(product: str) -> list[int]:
+    if selected := os.environ.get("HOLDFAST_SEQUENCES"):
+        return [int(seed) for seed in selected.split()]
+    sequences = {seed: draw(seed, SEALS[product], product == "holdfast") for seed in CANDIDATES}
+    return covering_seeds(sequences, SEED_COUNT, required=[seed for seed in CANDIDATES if (product, seed) == IN_CI])
 
 
 def case(product: str, seed: int) -> t.Any:
@@ -41,9 +52,9 @@ def case(product: str, seed: int) -> t.Any:
 
 @pytest.mark.parametrize(
     ("product", "seed"),
-    [case(name, seed) for name in ("holdfast", "live") if LIVE or name != "live" for seed in range(SEEDS)],
+    [case(name, seed) for name in ("holdfast", "live") if LIVE or name != "live" for seed in seeds(name)],
     indirect=["product"],
     scope="module",
 )
 def test_the_operator_can_always_recover(product: Product, seed: int, tmp_path: pathlib.Path) -> None:
-    Sequence(product, seed, tmp_path).run(STEPS)
+    Sequence(product, tmp_path).run(draw(seed, product.seals, product.is_holdfast))
