@@ -10,7 +10,7 @@ import sys
 import typing as t
 
 from tools.gates import changes, checkout, parts
-from tools.gates.runner import INTERRUPTIONS, Runner
+from tools.gates.runner import INTERRUPTIONS, Outcome, Runner
 
 
 def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
@@ -25,7 +25,9 @@ def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
 
     runner = Runner(root, options.minutes)
     changed = checkout.changed_since(root, options.changed) if options.changed else None
-    selected = [part for part in parts.select(options.names) if changed is None or any(changes.covers(part, path) for path in changed)]
+    selected = [
+        part for part in parts.select(options.names, parts.GATES) if changed is None or any(changes.covers(part, path) for path in changed)
+    ]
     if options.list:
         for part in selected:
             print(f"{part.name:<32} {'passed' if runner.has_passed(part) else 'to run':<7} {part.against}".rstrip())
@@ -33,20 +35,30 @@ def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
     pending = [part for part in selected if options.again or not runner.has_passed(part)]
     print(f"gates: {len(pending)} to run, {len(selected) - len(pending)} passed earlier on these files", flush=True)
     outcomes = runner.run(pending)
+    summarize(len(selected), outcomes)
+    return int(any(outcome.status == "failed" for outcome in outcomes.values()))
+
+
+def summarize(total: int, outcomes: t.Mapping[str, Outcome]) -> None:
+    """Print how many of `total` parts have passed, and why the others have not."""
     others = {name: outcome for name, outcome in outcomes.items() if outcome.status != "passed"}
-    print(f"\ngates: {len(selected) - len(others)} of {len(selected)} parts have passed")
+    print(f"\ngates: {total - len(others)} of {total} parts have passed")
     for name, outcome in others.items():
         print(f"  {name}: {outcome.status}: {outcome.note}")
-    return int(any(outcome.status == "failed" for outcome in others.values()))
 
 
-if __name__ == "__main__":
+def exit_with(command: t.Callable[[list[str]], int], when_interrupted: str) -> t.NoReturn:
+    """Run a command with the program's arguments, and exit without a traceback."""
     for number in INTERRUPTIONS:
         signal.signal(number, signal.default_int_handler)
     try:
-        sys.exit(main(sys.argv[1:]))
+        sys.exit(command(sys.argv[1:]))
     except (parts.CannotList, checkout.GitFailed) as exc:
         sys.exit(f"gates: {exc}")
     except KeyboardInterrupt:
-        print("\ngates: interrupted. Run the same command to continue", file=sys.stderr)
+        print(f"\n{when_interrupted}", file=sys.stderr)
         sys.exit(130)
+
+
+if __name__ == "__main__":
+    exit_with(main, "gates: interrupted. Run the same command to continue")

@@ -1,51 +1,35 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The rules that decide which parts cover a changed file. In case of doubt, a part covers it."""
+"""The files that a part depends on. Every file counts, unless a rule here shows that the part does not read it."""
 
 from __future__ import annotations
 
-import functools
 import posixpath
 import re
-import typing as t
 
-from tools.gates.parts import ROOT, Part
+from tools.gates import sources
+from tools.gates.parts import Part
 
-# Each pattern is matched against the start of a path.
-SERVER = r"node/(src/|pyproject\.toml)"
-COLLECTION = r"(plugins|playbooks|roles|meta|inventories)/|galaxy\.yml"
-TEST_SUPPORT = r"tools/\w+\.py|tests/conftest\.py|tests/.*/fixtures/|node/tests/(\w+\.py|fixtures/)"
-CLUSTERS = f"{SERVER}|{COLLECTION}|{TEST_SUPPORT}"
-PLAYBOOK_TESTS = f"{CLUSTERS}|awx/|monitoring/|extensions/"
-SERVER_TESTS = rf"{SERVER}|node/tests/(?!unit/.*test_|browser/)"
-UNIT_TESTS = r"plugins/|playbooks/|roles/|meta/|tests/conftest\.py|tests/unit/(plugins/|conftest\.py|requirements\.txt)"
-COVERS = {
-    "licences": r".",
-    "ee": r"awx/|meta/|galaxy\.yml|tools/release/",
-    "importer": rf"{COLLECTION}|README\.md|changelogs/|examples/|tools/release/",
-    "site": r"plugins/|roles/|meta/|docs/|examples/|.*\.md$|tools/generate/",
-    "sanity": r"(?!node/|bench/)",
-    "ui": rf"{SERVER}|{TEST_SUPPORT}|node/tests/browser/|tests/clients/",
-    "terraform": rf"{SERVER}|{TEST_SUPPORT}|tests/clients/|docs/terraform\.md",
-    "clients": rf"{SERVER}|{TEST_SUPPORT}|tests/clients/(?!test_)",
-    "molecule": f"{CLUSTERS}|extensions/|tools/ci/run_molecule",
-    "integration": f"{CLUSTERS}|tests/integration/",
-    "units": UNIT_TESTS,
-    "core": UNIT_TESTS,
-    "awx": r"awx/|tests/awx/",
-    "demo": CLUSTERS,
-    "plays": PLAYBOOK_TESTS,
-    "live": PLAYBOOK_TESTS,
-    "sequences": CLUSTERS,
-    "hosts": rf"{CLUSTERS}|awx/|examples/|extensions/|tests/hosts/(?!scenarios/)",
-    "kubernetes": r"node/(src/holdfast|tests/unit)/discovery/",
-    "sim": SERVER_TESTS,
-    "mutants": SERVER_TESTS,
-    "faults": SERVER_TESTS,
-    "attack": SERVER_TESTS,
+WHOLE_TREE_GATES = ("licences", "sanity", "importer", "site")
+SERVER_GATES = ("kubernetes", "sim", "mutants", "faults", "attack", "ui", "terraform", "clients")
+# The test code that a gate runs, besides the `source` of each part.
+TEST_CODE = {
+    **dict.fromkeys(("ee", "demo", "molecule", "integration", "plays", "live", "sequences"), ()),
+    **dict.fromkeys(("units", "core"), ("tests/unit/plugins/**/*.py",)),
+    **dict.fromkeys(("sim", "mutants"), ("node/tests/sim/**/*.py",)),
+    **dict.fromkeys(("ui", "terraform", "clients"), ("tests/clients/*/*.py",)),
+    "awx": ("tests/awx/**/*.py",),
+    "released": ("tests/released/**/*.py",),
+    "hosts": ("tests/hosts/**/*.py",),
+    "kubernetes": ("node/tests/unit/discovery/*.py",),
+    "faults": ("node/tests/chaos/**/*.py", "node/tests/raft/*.py"),
+    "attack": ("node/tests/fuzz/**/*.py",),
 }
-# A file that these rules do not know, such as one in requirements/, can affect every part.
-KNOWN_FOLDERS = r"node|tests|tools|docs|bench|awx|examples|monitoring|extensions|changelogs|LICENSES|\.ci"
-KNOWN = rf"{COLLECTION}|({KNOWN_FOLDERS})/|\.|.*\.(md|toml)$|Makefile"
+# Each pattern is matched against the start of a path.
+PAGE = r"docs/|[^/]+\.md$"
+TEST_FILE = r"(node/)?tests/(?!integration/targets/).*/test_\w+\.py$"
+# These folders count only for test code that names them.
+SIDE_FOLDERS = ("bench", "changelogs", ".ci", ".github")
+COLLECTION_FOLDERS = ("plugins", "playbooks", "roles", "meta", "inventories", "awx", "examples", "extensions")
 # The files that serve only one feature. A test or scenario covers them only if its text mentions that feature.
 FEATURES = {
     r"(plugins|playbooks)/.*drill": r"drill|migrate|recover.secrets",  # They use the same sandbox.
@@ -60,41 +44,44 @@ FEATURES = {
 }
 
 
+def depends_on(part: Part, path: str) -> bool:
+    """Return whether a change of the file `path` can change the part's result, and so voids its pass."""
+    if part.gate not in TEST_CODE:
+        return True
+    code = _code_of(part)
+    folder = path.partition("/")[0]
+    if path in code.paths:
+        return True
+    if re.match(PAGE, path):
+        return _reads_page(code, posixpath.basename(path))
+    if re.match(TEST_FILE, path):
+        return False
+    if path.startswith("tests/hosts/scenarios/"):
+        return part.gate != "hosts" and "scenarios" in code.names
+    if folder in SIDE_FOLDERS or (folder in COLLECTION_FOLDERS and part.gate in SERVER_GATES):
+        return folder in code.names
+    return not (folder == "tests" and part.directory == "node")
+
+
 def covers(part: Part, path: str) -> bool:
-    """Return whether a change of the file `path` can change the part's result."""
-    if not re.match(KNOWN, path) or (path == "tools/release/checks.py" and "tools.release.checks" in part.command):
+    """Return whether the part is worth running after a change of `path`. This guess selects parts, and keeps no pass."""
+    if not depends_on(part, path):
+        return False
+    if part.gate not in TEST_CODE or path in _code_of(part).paths:
         return True
+    if re.match(r"(node/)?tests/.*\.py$", path) or (path.startswith("tools/") and part.directory == "node"):
+        return False
     if not part.source:
-        return bool(re.match(COVERS[part.gate], path))
-    own = sources(part.source)
-    text = "".join(own.values())
-    if (
-        path in own
-        or (path.startswith("bench/") and re.search(r"\bbench\b", text))
-        or (path.endswith(".md") and re.search(r"\.md[\"']", text))
-    ):
         return True
-    needed = [words for files, words in FEATURES.items() if re.match(files, path)]
-    return bool(re.match(COVERS[part.gate], path)) and all(re.search(words, text, re.IGNORECASE) for words in needed)
+    text = sources.reached_from(part.source).text
+    return all(re.search(words, text, re.IGNORECASE) for files, words in FEATURES.items() if re.match(files, path))
 
 
-@functools.cache
-def sources(file: str) -> dict[str, str]:
-    """Return the text of a test file, of its conftest.py and of the test helpers that they import, by path."""
-    found: dict[str, str] = {}
-    pending = [file, posixpath.join(posixpath.dirname(file), "conftest.py")]
-    while pending:
-        path = pending.pop()
-        if path not in found and (ROOT / path).is_file():
-            found[path] = (ROOT / path).read_text(encoding="utf-8")
-            pending += _imported(path, found[path])
-    return found
+def _code_of(part: Part) -> sources.Code:
+    return sources.reached_from(part.source, *TEST_CODE[part.gate])
 
 
-def _imported(path: str, text: str) -> t.Iterator[str]:
-    """Yield the paths below tests/ that the imports and file names in `text` could refer to."""
-    yield from (posixpath.join(posixpath.dirname(path), name) for name in re.findall(r'"(\w+\.py)"', text))
-    for package, names in re.findall(r"(?m)^\s*(?:from ([\w.]+) )?import (\([^)]*\)|.*)", text):
-        for module in (package, *(f"{package}.{name}".lstrip(".") for name in re.findall(r"[\w.]+", names))):
-            relative = module.removeprefix("ansible_collections.holdfast.raft.").replace(".", "/") + ".py"
-            yield relative if relative.startswith("tests/") else posixpath.join(posixpath.dirname(path), relative)
+def _reads_page(code: sources.Code, file: str) -> bool:
+    """Return whether the code names a page, builds its name from its stem, or lists all pages."""
+    stem, suffix = posixpath.splitext(file)
+    return file in code.names or {stem, suffix} <= code.names or f"*{suffix}" in code.names

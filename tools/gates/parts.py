@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import math
 import os
 import pathlib
 import re
@@ -22,9 +23,25 @@ PYTEST = (sys.executable, "-m", "pytest", "-q", "-rfEs", "--tb=short", "-p", "no
 TESTS = ("tests/live", "tests/playbooks", "tests/servers", "tests/unit")
 SEQUENCES = "tests/playbooks/test_sequences.py"
 # A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are independent.
-CASES_PER_PART = {"test_migrate": 3, "test_sequences": 6, "test_drill": 20}
-SIMULATED_SEEDS, SEEDS_PER_PART = 500, 250
-FUZZ_SECONDS = 900
+CASES_PER_PART = {"test_migrate": 3, "test_sequences": 4, "test_drill": 20}
+SIMULATED_SEEDS, SEEDS_PER_PART = range(1, 501), 250
+FUZZ_SECONDS = 180
+# The checks that may run beside another part, with the entries of .state/gates that they write without a lock.
+CHECK_LOCKS = {
+    **dict.fromkeys(("licences", "site", "terraform", "molecule"), ()),
+    "ee": ("artefact", "builder"),
+    "importer": ("artefact",),
+    "sanity-artefact": ("artefact", "sanity"),
+    "sanity-checkout": ("checkout", "sanity"),
+    "integration": ("checkout",),
+    "awx": ("collections",),
+    "clients": ("collections", "oidc-provider"),
+    "ui": ("oidc-provider",),
+}
+TEST_LOCKS = {"tests/playbooks/test_awx.py": ("builder", "awx-image")}
+# Most tests in these folders use no more of Ansible than AnsibleModule.
+PLAIN_FOLDERS = {"modules", "module_utils", "plan"}
+USES_ANSIBLE = r"""(from|import) ansible(_runner)?\b|["'/]ansible-\w+["']|test_cluster_hosts import"""
 
 
 class CannotList(Exception):
@@ -42,11 +59,16 @@ class Part:
     source: str = ""  # The test file or scenario, if the part has only one.
     against: str = ""  # The other product that it tests. A pass counts only for that one.
     concurrent: bool = False  # It uses its own files and ports, and a busy machine does not change its result.
+    locks: tuple[str, ...] = ()  # Parts with a common lock never run at the same time.
+    on_request: bool = False  # It runs only if it is named itself.
     lacks: str = ""  # The reason why it cannot run on this machine.
 
     @property
     def gate(self) -> str:
         return self.name.partition("/")[0]
+
+
+Gates = t.Mapping[str, t.Callable[[], "list[Part]"]]
 
 
 @functools.cache
@@ -83,51 +105,93 @@ def divide(prefix: str, files: t.Mapping[str, list[str]], size: int = 0) -> t.It
             yield f"{prefix}{stem.removeprefix('test_')}{suffix}", file, tuple(cases[first : first + step])
 
 
-def marked(prefix: str, markers: str, *paths: str, program: str = "") -> list[Part]:
-    """Return the parts for the collection's tests with these markers. `program` becomes BAO_BIN."""
-    return concurrent(prefix, collect("-m", markers, *paths, BAO_BIN=program), program)
-
-
-def concurrent(prefix: str, files: t.Mapping[str, list[str]], program: str = "") -> list[Part]:
-    environment = {"BAO_BIN": program} if program else {}
+def concurrent(prefix: str, files: t.Mapping[str, list[str]], program: str = "", **settings: str) -> list[Part]:
+    """Return the parts for cases of the collection's tests. `program` becomes BAO_BIN."""
+    environment = {"BAO_BIN": program, **settings} if program else settings
     return [
-        Part(name, (*PYTEST, *cases), environment=environment, source=file, against=version_of(program), concurrent=True)
+        Part(
+            name,
+            (*PYTEST, *cases),
+            environment=environment,
+            source=file,
+            against=version_of(program),
+            concurrent=True,
+            locks=TEST_LOCKS.get(file, ()),
+        )
         for name, file, cases in divide(prefix, files)
     ]
 
 
 def check(name: str, *arguments: str, **more: t.Any) -> Part:
     """Return a part that runs a check of tools/release/checks.py. The arguments default to the gate's name."""
-    return Part(name, (sys.executable, "-m", "tools.release.checks", *(arguments or (name,))), **more)
+    arguments = arguments or (name,)
+    command = (sys.executable, "-m", "tools.release.checks", *arguments)
+    return Part(name, command, concurrent=arguments[0] in CHECK_LOCKS, locks=CHECK_LOCKS.get(arguments[0], ()), **more)
 
 
-def of_node(name: str, module: str, *arguments: object, **environment: str) -> Part:
-    return Part(name, (sys.executable, "-m", module, *map(str, arguments)), "node", environment)
+def of_node(name: str, module: str, *arguments: object, concurrent: bool = False, **environment: str) -> Part:
+    return Part(name, (sys.executable, "-m", module, *map(str, arguments)), "node", environment, concurrent=concurrent)
+
+
+def core() -> list[Part]:
+    """Return all unit tests of the plugins for the oldest and newest core, and those that use Ansible for the others."""
+    using_ansible = []
+    for path in sorted(ROOT.glob("tests/unit/plugins/**/test_*.py")):
+        file = path.relative_to(ROOT)
+        if PLAIN_FOLDERS.isdisjoint(file.parts) or re.search(USES_ANSIBLE, path.read_text(encoding="utf-8")):
+            using_ansible.append(str(file))
+    versions = sorted(checks.CORES, key=checks.number)
+    tests = dict.fromkeys(versions[1:-1], using_ansible)
+    return [check(f"core/{version}", "core", version, *tests.get(version, ())) for version in versions]
 
 
 def plays() -> list[Part]:
     """Return the tests marked `gate`. CI's tests in the same file run too, because they may prepare its cluster."""
     files = collect("-m", "gate and not live", f"--ignore={SEQUENCES}", *TESTS)
     ordered = [file for file in files if pathlib.Path(file).stem not in CASES_PER_PART]
-    return concurrent("plays/", {**files, **collect("-m", "not live", *ordered)})
+    parts = []
+    for file, cases in {**files, **collect("-m", "not live", *ordered)}.items():
+        # Some of these tests use BAO_BIN if it is set, although they are not marked `live`.
+        uses_program = re.search(r"\b(BAO_BIN|LIVE)\b", (ROOT / file).read_text(encoding="utf-8"))
+        parts += concurrent("plays/", {file: cases}, os.environ.get("BAO_BIN", "") if uses_program else "")
+    return parts
 
 
 def live() -> list[Part]:
-    """Return all live tests, including those of CI, which runs them only with Vault."""
+    """Return the live tests. With the Vault that CI uses, a part that CI runs completely is left to CI."""
     if not (program := live_server.program()):
         return [Part("live", lacks=live_server.NONE)]
-    return marked("live/", "live", f"--ignore={SEQUENCES}", *TESTS, program=program)
+    paths = (f"--ignore={SEQUENCES}", *TESTS)
+    files = collect("-m", "live", *paths, BAO_BIN=program)
+    if version_of(program) != f"Vault v{live_server.VERSION}":
+        return concurrent("live/", files, program)
+    gated = collect("-m", "live and gate", *paths, BAO_BIN=program)
+    # In the other files, CI's tests may prepare the cluster.
+    independent = {file: cases for file, cases in gated.items() if pathlib.Path(file).stem in CASES_PER_PART}
+    parts = concurrent("live/", {**files, **independent}, program)
+    return [dataclasses.replace(part, on_request=part.source not in gated) for part in parts]
 
 
-def sequences() -> list[Part]:
-    parts = marked("sequences/holdfast-", "not live", SEQUENCES)
-    found = {version_of(program).split()[0].lower(): program for program in (live_server.vault(), os.environ.get("BAO_BIN")) if program}
+def sequences(seeds: t.Iterable[int] = ()) -> list[Part]:
+    """Return the sequences for holdfast and for BAO_BIN, or else Vault. Those for the third product run on request."""
+    settings = {"HOLDFAST_SEQUENCES": " ".join(map(str, seeds))}
+
+    def of_product(product: str, program: str = "") -> list[Part]:
+        cases = collect("-m", "live" if program else "not live", SEQUENCES, BAO_BIN=program, **settings)
+        parts = concurrent(f"sequences/{product}-", cases, program, **settings)
+        return [dataclasses.replace(part, name=part.name.replace("-sequences", "")) for part in parts]
+
+    available = filter(None, (live_server.vault(), os.environ.get("BAO_BIN")))
+    programs = {version_of(program).split()[0].lower(): program for program in available}
+    default = "openbao" if "openbao" in programs else "vault"
+    parts = of_product("holdfast")
     for product, source in (("vault", "micromamba or conda"), ("openbao", "BAO_BIN")):
-        if product in found:
-            parts += marked(f"sequences/{product}-", "live", SEQUENCES, program=found[product])
+        if product in programs:
+            product_parts = of_product(product, programs[product])
         else:
-            parts.append(Part(f"sequences/{product}", source=SEQUENCES, lacks=f"it needs {source}"))
-    return [dataclasses.replace(part, name=part.name.replace("-sequences-", "-")) for part in parts]
+            product_parts = [Part(f"sequences/{product}", source=SEQUENCES, lacks=f"it needs {source}")]
+        parts += [dataclasses.replace(part, on_request=product != default) for part in product_parts]
+    return parts
 
 
 def hosts() -> list[Part]:
@@ -139,7 +203,19 @@ def hosts() -> list[Part]:
             needs_program = "service" in scenario or bool(releases & {"live", "older"})
             against = version_of(live_server.program()) if needs_program else ""
             command = (sys.executable, "-m", "hosts", path.stem)
-            parts.append(Part(f"hosts/{path.stem}", command, "tests", source=str(path.relative_to(ROOT)), against=against))
+            limits = [entry["outage"] for entry in (scenario, *scenario["steps"]) if "outage" in entry]
+            locks = ("awx-image",) if any("job" in step for step in scenario["steps"]) else ()
+            parts.append(
+                Part(
+                    f"hosts/{path.stem}",
+                    command,
+                    "tests",
+                    source=str(path.relative_to(ROOT)),
+                    against=against,
+                    concurrent=min(limits) == math.inf,
+                    locks=locks,
+                )
+            )
     return parts
 
 
@@ -156,18 +232,22 @@ def faults() -> list[Part]:
     return [*tests, of_node("faults/million_writes", "tests.raft.kills", 1_000_000)]
 
 
-def attack() -> list[Part]:
+def fuzzing(seconds: int, **environment: str) -> list[Part]:
     targets = sorted(path.stem for path in ROOT.glob("node/tests/fuzz/targets/[a-z]*.py"))
+    return [of_node(f"attack/{name}", "tests.fuzz", seconds, name, concurrent=True, **environment) for name in targets]
+
+
+def attack() -> list[Part]:
     floods = divide("attack/", collect("tests/fuzz/test_floods.py", directory="node"), size=8)
     return [
         *(of_node(name, *PYTEST[2:], *cases, HOLDFAST_ATTACK="long") for name, _file, cases in floods),
-        *(of_node(f"attack/{target}", "tests.fuzz", FUZZ_SECONDS, target) for target in targets),
+        *fuzzing(FUZZ_SECONDS),
     ]
 
 
-def sim() -> list[Part]:
-    ranges = [(first, first + SEEDS_PER_PART - 1) for first in range(1, SIMULATED_SEEDS, SEEDS_PER_PART)]
-    return [of_node(f"sim/{first}-{last}", "tests.sim", first, last) for first, last in ranges]
+def sim(seeds: range = SIMULATED_SEEDS) -> list[Part]:
+    ranges = [(first, min(first + SEEDS_PER_PART - 1, seeds[-1])) for first in seeds[::SEEDS_PER_PART]]
+    return [of_node(f"sim/{first}-{last}", "tests.sim", first, last, concurrent=True) for first, last in ranges]
 
 
 def single(name: str) -> t.Callable[[], list[Part]]:
@@ -175,10 +255,13 @@ def single(name: str) -> t.Callable[[], list[Part]]:
 
 
 # The short gates come first.
-GATES: dict[str, t.Callable[[], list[Part]]] = {
-    **{name: single(name) for name in ("licences", "ee", "importer", "site", "ui", "terraform", "molecule", "integration", "units")},
+GATES: Gates = {
+    **{name: single(name) for name in ("licences", "ee", "importer", "site", "molecule", "integration", "units")},
+    "ui": lambda: [check("ui", source=checks.SIGN_IN_TESTS)],
+    "terraform": lambda: [check("terraform", source=checks.TERRAFORM_TESTS)],
+    "released": lambda: [Part("released", (*PYTEST, "tests/released/test_checks.py"), concurrent=True)],
     "sanity": lambda: [check("sanity/artefact", "sanity-artefact"), check("sanity/checkout", "sanity-checkout")],
-    "core": lambda: [check(f"core/{version}", "core", version) for version in checks.CORES],
+    "core": core,
     "awx": lambda: [check(name, "awx", *cases) for name, _file, cases in divide("awx/", collect("tests/awx"), size=1)],
     "demo": lambda: [Part(f"demo/{mode}", (sys.executable, "-m", "tools.demo", mode), concurrent=True) for mode in ("raft", "ha_storage")],
     "clients": clients,
@@ -194,13 +277,13 @@ GATES: dict[str, t.Callable[[], list[Part]]] = {
 }
 
 
-def select(names: t.Sequence[str]) -> list[Part]:
+def select(names: t.Sequence[str], known: Gates) -> list[Part]:
     """Return the parts of the named gates, and the parts that are named themselves. Without names, return all parts."""
-    names = ["sanity/checkout" if name == "sanity-checkout" else name for name in names] or list(GATES)
+    names = ["sanity/checkout" if name == "sanity-checkout" else name for name in names] or list(known)
     gates = dict.fromkeys(name.partition("/")[0] for name in names)
-    if unknown := [gate for gate in gates if gate not in GATES]:
-        raise CannotList(f"there is no gate {unknown[0]}; there are {', '.join(GATES)}")
-    parts = [part for gate in gates for part in GATES[gate]()]
+    if unknown := [gate for gate in gates if gate not in known]:
+        raise CannotList(f"there is no gate {unknown[0]}; there are {', '.join(known)}")
+    parts = [part for gate in gates for part in known[gate]()]
     for name in names:
         if not any(is_named(part, name) for part in parts):
             others = ", ".join(part.name for part in parts if part.gate == name.partition("/")[0])
@@ -210,4 +293,6 @@ def select(names: t.Sequence[str]) -> list[Part]:
 
 def is_named(part: Part, name: str) -> bool:
     """Return whether `name` is that of the part or of its gate. `live/migrate` also names `live/migrate-1`."""
-    return name in (part.name, part.gate, re.sub(r"-\d+$", "", part.name))
+    if name == part.gate:
+        return not part.on_request
+    return name in (part.name, re.sub(r"-\d+$", "", part.name))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A runner for parts, which remembers those that have passed on the checkout's files."""
+"""A runner for parts, which remembers those that have passed with the same inputs."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import typing as t
 import urllib.parse
 
 from tools.ci.run_targets import allowed_skips, skips_in
-from tools.gates import checkout
+from tools.gates import checkout, inputs
 from tools.gates.parts import Part
 
 AT_ONCE = 2
@@ -37,6 +37,7 @@ class Job:
     part: Part
     process: subprocess.Popen[bytes]
     began: float
+    files: dict[str, checkout.File]  # Those that it depends on, when it began.
     interrupted: float = 0.0
 
     def interrupt(self) -> None:
@@ -54,14 +55,15 @@ class Runner:
 
     def __init__(self, root: pathlib.Path, minutes: float) -> None:
         self._root, self._minutes = root, minutes
-        self._tree = checkout.tree(root)
-        self._place = root / ".state" / "gates" / "results" / self._tree[:12]
+        self._files = checkout.files(root)
+        self._keys: dict[str, str] = {}
+        self._place = root / ".state" / "gates" / "results"
 
     def has_passed(self, part: Part) -> bool:
         return self._file(part, "passed").exists()
 
     def run(self, parts: t.Sequence[Part]) -> dict[str, Outcome]:
-        """Run the parts in order and print each result. After an interruption, wait until the running ones have cleaned up."""
+        """Run the parts and print each result. After an interruption, wait until the running ones have cleaned up."""
         self._place.mkdir(parents=True, exist_ok=True)
         outcomes: dict[str, Outcome] = {}
         pending, jobs = list(parts), t.cast("list[Job]", [])
@@ -70,8 +72,8 @@ class Runner:
         handlers = {number: signal.signal(number, lambda sent, _frame: received.append(sent)) for number in INTERRUPTIONS}
         try:
             while (pending or jobs) and not received:
-                while pending and _can_start(pending[0], jobs):
-                    part = pending.pop(0)
+                while part := next((part for part in pending if can_start(part, [job.part for job in jobs])), None):
+                    pending.remove(part)
                     if part.lacks:
                         outcomes[part.name] = _announce(part, 0, Outcome("incomplete", part.lacks))
                     else:
@@ -94,24 +96,30 @@ class Runner:
             raise KeyboardInterrupt
         return outcomes
 
+    def _key(self, part: Part) -> str:
+        if part.name not in self._keys:
+            self._keys[part.name] = inputs.key(part, self._files)
+        return self._keys[part.name]
+
     def _file(self, part: Part, kind: str) -> pathlib.Path:
-        name = "-".join([part.name.replace("/", "."), *part.against.split()])
+        name = "-".join([part.name.replace("/", "."), *part.against.split(), self._key(part)])
         return self._place / f"{urllib.parse.quote(name, safe='')}.{kind}"
 
     def _start(self, part: Part) -> Job:
         self._file(part, "passed").unlink(missing_ok=True)
         print(f"{part.name}: started", flush=True)
+        files = inputs.files_of(part, checkout.files(self._root))
         with self._file(part, "log").open("wb") as log:
             process = subprocess.Popen(
                 part.command,
                 cwd=self._root / part.directory,
-                env={**os.environ, "PYTHONUNBUFFERED": "1", **part.environment},
+                env=inputs.environment(part),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
             )
-        return Job(part, process, time.monotonic())
+        return Job(part, process, time.monotonic(), files)
 
     def _finish(self, job: Job) -> Outcome:
         log = self._file(job.part, "log")
@@ -124,14 +132,18 @@ class Runner:
         expected = allowed_skips(str(EXPECTED_SKIPS))
         if skips := [skip for skip in skips_in(output) if not any(reason in skip for reason in expected)]:
             return Outcome("incomplete", "; ".join(skips))
-        if checkout.tree(self._root) != self._tree:
-            return Outcome("incomplete", "the checkout's files have changed since this run began")
+        files = inputs.files_of(job.part, checkout.files(self._root))
+        if files != job.files or inputs.key(job.part, files) != self._key(job.part):
+            return Outcome("incomplete", "its inputs have changed since this run began")
         self._file(job.part, "passed").touch()
         return Outcome("passed")
 
 
-def _can_start(part: Part, jobs: list[Job]) -> bool:
-    return not jobs or (len(jobs) < AT_ONCE and part.concurrent and all(job.part.concurrent for job in jobs))
+def can_start(part: Part, running: t.Sequence[Part]) -> bool:
+    """Return whether a part may run beside those that are running."""
+    if len(running) >= AT_ONCE:
+        return False
+    return all(part.concurrent and other.concurrent and set(part.locks).isdisjoint(other.locks) for other in running)
 
 
 def _announce(part: Part, seconds: float, outcome: Outcome) -> Outcome:

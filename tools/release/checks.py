@@ -235,14 +235,14 @@ def _of_pyenv(name: str) -> str:
     return next((str(path) for path in sorted(versions.glob(f"{name}.*/bin/python"))), "")
 
 
-def core(version: str) -> bool:
+def core(version: str, *tests: str) -> bool:
     """Run the plugins' unit tests on an ansible-core version, or report that no Python for it is installed."""
     if not (found := python_for(version)):
         print(f"ansible-core-{version}: skipped, it needs Python {CORES[version][0]}, which is not on this machine", flush=True)
         return True
     programs = venv(f"core-{version}", f"ansible-core=={version}.*", *UNIT, python=found)
     search = os.pathsep.join([str(programs), os.environ["PATH"]])
-    return run(programs / "python", "-m", "pytest", "-q", "-n", "2", "tests/unit/plugins", PATH=search)
+    return run(programs / "python", "-m", "pytest", "-q", "-n", "2", *(tests or ["tests/unit/plugins"]), PATH=search)
 
 
 def documents() -> bool:

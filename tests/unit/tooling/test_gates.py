@@ -12,12 +12,13 @@ import sys
 import time
 
 import pytest
-from framework import ROOT
+from framework import ROOT, sequence_steps
+from hosts import cgroups
 
-from tools.gates import changes, checkout, parts
+from tools.gates import changes, checkout, inputs, nightly, parts
 from tools.gates.__main__ import main
 from tools.gates.parts import Part
-from tools.gates.runner import Runner
+from tools.gates.runner import Runner, can_start
 
 # A part that waits until it is interrupted, and then cleans up.
 WAITS = """python3 -c 'import os, time
@@ -36,6 +37,7 @@ class Clone:
         (root / ".state").mkdir()
         (root / ".gitignore").write_text(".state/\n")
         (root / "README.md").write_text("one")
+        (root / "pytest.ini").write_text("one")
         self.git("init")
         self.commit()
 
@@ -80,19 +82,76 @@ def test_only_the_parts_that_have_not_passed_run_again(clone, capsys):
 
 
 def test_a_part_that_fails_when_repeated_no_longer_counts(clone):
+    clone.commands["two"] = "mkdir .state/only-once"
     clone.run()
-    clone.commands["two"] = "false"
     assert clone.run("--again", status=1) == ["one", "two"]
     assert clone.run(status=1) == ["two"]
 
 
-@pytest.mark.parametrize("file", ["README.md", "new.toml"])
+@pytest.mark.parametrize("file", ["pytest.ini", "new.toml"])
 def test_a_pass_counts_only_for_the_same_files(clone, file):
     clone.run()
     (clone.root / file).write_text("two")
     assert clone.run() == ["one", "two"]
     clone.commit()
     assert clone.run() == []
+
+
+@pytest.mark.parametrize(
+    ("change", "voids"),
+    [
+        ("echo two > README.md", False),
+        ("touch pytest.ini .state/output a.pyc", False),
+        ("echo two > pytest.ini", True),
+        ("rm pytest.ini", True),
+        ("mv pytest.ini other.ini", True),
+        ("chmod +x pytest.ini", True),
+        ("ln -s nowhere link", True),
+    ],
+)
+def test_what_voids_a_pass_in_a_source_archive(tmp_path, change, voids):
+    (tmp_path / ".state").mkdir()
+    (tmp_path / ".gitignore").write_text(".state/")
+    (tmp_path / "pytest.ini").touch()
+    part = Part("sim", ("true",))
+    Runner(tmp_path, 1).run([part])
+    subprocess.run(["sh", "-c", change], cwd=tmp_path, check=True)
+    assert Runner(tmp_path, 1).has_passed(part) != voids
+
+
+@pytest.mark.parametrize("change", [{"command": ("a",)}, {"environment": {"A": "b"}}, {"directory": "node"}])
+def test_a_pass_counts_only_for_the_same_command(change):
+    assert inputs.key(Part("sim", **change), {}) != inputs.key(Part("sim"), {})
+
+
+@pytest.mark.parametrize(
+    ("part", "variable", "is_used"),
+    [
+        (Part("sim"), "PYTEST_ADDOPTS", True),
+        (Part("sim"), "HOLDFAST_STEP_LIMIT", True),
+        (Part("sim"), "BAO_BIN", False),
+        (Part("sim"), "KUBECONFIG", False),
+        (Part("kubernetes"), "KUBECONFIG", True),
+        (Part("hosts/life", against="Vault"), "BAO_BIN_OLDER", True),
+    ],
+)
+def test_a_setting_voids_a_pass_or_is_withheld(monkeypatch, part, variable, is_used):
+    before = inputs.key(part, {})
+    monkeypatch.setenv(variable, "changed")
+    assert (inputs.key(part, {}) != before) == (variable in inputs.environment(part)) == is_used
+
+
+def test_adding_a_file_to_git_voids_the_checks_of_the_artefact(clone):
+    (clone.root / "new.py").touch()
+    before = inputs.key(Part("importer"), checkout.files(clone.root))
+    clone.git("add", "new.py")
+    assert inputs.key(Part("importer"), checkout.files(clone.root)) != before
+
+
+def test_a_part_does_not_count_if_an_edit_was_undone_meanwhile(clone):
+    clone.commands["two"] = "sh -c 'printf two > pytest.ini; printf one > pytest.ini'"
+    clone.run()
+    assert clone.run() == ["two"]
 
 
 def test_a_pass_counts_only_for_the_same_product(clone):
@@ -197,7 +256,13 @@ def test_long_files_are_divided_without_losing_a_case():
     ]
 
 
-def test_a_part_includes_the_tests_that_prepare_its_cluster(monkeypatch):
+def test_a_part_includes_the_tests_that_prepare_its_cluster(monkeypatch, tmp_path):
+    (tmp_path / "test_ordered.py").touch()
+    (tmp_path / "test_drill.py").write_text("from framework.products import LIVE")
+    monkeypatch.setenv("BAO_BIN", "bao")
+    monkeypatch.setattr(parts, "ROOT", tmp_path)
+    monkeypatch.setattr(parts, "version_of", str)
+
     def collect(_option, markers, *paths):
         if markers == "not live":
             return {path: ["of CI", "of the gates"] for path in paths}
@@ -205,6 +270,7 @@ def test_a_part_includes_the_tests_that_prepare_its_cluster(monkeypatch):
 
     monkeypatch.setattr(parts, "collect", collect)
     assert [part.command[len(parts.PYTEST) :] for part in parts.plays()] == [("of CI", "of the gates"), ("of the gates",)]
+    assert [inputs.environment(part).get("BAO_BIN") for part in parts.plays()] == [None, "bao"]
 
 
 def test_the_benchmarks_are_covered_by_their_test():
@@ -216,11 +282,12 @@ def test_each_scenario_runs_in_ci_or_in_the_gates(monkeypatch):
     files = {str(path.relative_to(ROOT)): path.read_text() for path in ROOT.glob("tests/hosts/scenarios/*.yml")}
     in_ci = {file for file, text in files.items() if "\nci: true\n" in text}
     assert in_ci
-    assert {part.source for part in parts.hosts()} == set(files) - in_ci
+    may_pair = {file: "\noutage: .inf" in text for file, text in files.items() if file not in in_ci}
+    assert {part.source: part.concurrent for part in parts.hosts()} == may_pair
 
 
 def test_each_gate_has_a_rule_and_is_in_the_manual():
-    assert set(changes.COVERS) == set(parts.GATES)
+    assert {*changes.TEST_CODE, *changes.WHOLE_TREE_GATES} == set(parts.GATES)
     manual = (ROOT / "docs" / "testing.md").read_text()
     assert [gate for gate in parts.GATES if f"`{gate}`" not in manual] == []
 
@@ -232,7 +299,7 @@ SAMPLE = [
     Part("live/quorum_loss", source="tests/live/test_quorum_loss.py"),
     Part("hosts/backups", source="tests/hosts/scenarios/backups.yml"),
     Part("hosts/quorum", source="tests/hosts/scenarios/quorum.yml"),
-    Part("sim/1-250"),
+    Part("sim/1-250", directory="node"),
 ]
 ON_CLUSTERS = "plays/drill plays/joining live/migrate live/quorum_loss hosts/backups hosts/quorum"
 
@@ -256,9 +323,119 @@ ON_CLUSTERS = "plays/drill plays/joining live/migrate live/quorum_loss hosts/bac
         ("tests/hosts/actions.py", "hosts/backups hosts/quorum"),
         ("tests/hosts/scenarios/quorum.yml", "hosts/quorum"),
         ("node/tests/sim/scenario.py", "sim/1-250"),
-        ("docs/migrate.md", "plays/drill live/migrate"),  # Both read a page of the manual.
+        ("docs/migrate.md", "live/migrate"),
         ("changelogs/fragments/a.yml", ""),
     ],
 )
 def test_the_parts_that_cover_a_file(path, covering):
     assert " ".join(part.name for part in SAMPLE if changes.covers(part, path)) == covering
+
+
+@pytest.mark.parametrize(
+    ("source", "path", "depends"),
+    [
+        ("playbooks/test_joining", "tests/framework/new.py", True),
+        ("playbooks/test_joining", "tests/servers/conftest.py", True),
+        ("playbooks/test_joining", "tests/playbooks/data.md", True),
+        ("playbooks/test_joining", "tools/checkout.py", True),
+        ("playbooks/test_joining", "ansible.cfg", True),
+        ("playbooks/test_joining", "plugins/plugin_utils/_steps/drill.py", True),
+        ("playbooks/test_joining", "tests/playbooks/test_drill.py", False),
+        ("playbooks/test_joining", "docs/seal.md", False),
+        ("playbooks/test_documented_commands", "docs/seal.md", True),
+        ("playbooks/test_documented_commands", "docs/performance.md", False),
+        ("playbooks/test_awx", "tests/hosts/scenarios/new.yml", True),
+        ("servers/test_kv_page", "docs/kv.md", True),
+        ("unit/plugins/test_on_controller", "tests/unit/plugins/lookup/test_cluster_hosts.py", True),
+    ],
+)
+def test_the_files_that_a_test_depends_on(source, path, depends):
+    assert changes.depends_on(Part("plays/a", source=f"tests/{source}.py"), path) == depends
+
+
+@pytest.mark.parametrize(
+    ("names", "starts"),
+    [
+        ("units", True),
+        ("sim/1-250 sim/251-500", True),
+        ("licences site", True),
+        ("licences site ee", False),
+        ("licences units", False),
+        ("units licences", False),
+        ("ee importer", False),
+        ("integration sanity/checkout", False),
+    ],
+)
+def test_the_parts_that_run_together(names, starts):
+    *running, part = parts.select(names.split(), parts.GATES)
+    assert can_start(part, running) == starts
+
+
+def test_a_scenario_leaves_the_control_groups_of_its_neighbour(tmp_path, monkeypatch):
+    monkeypatch.setattr(cgroups, "trees", lambda: [tmp_path])
+    for name in ("own-1", "neighbour-1", "abandoned-1"):
+        (tmp_path / name / "unit").mkdir(parents=True)
+    os.utime(tmp_path / "abandoned-1", (0, 0))
+    cgroups.remove(pathlib.Path("/own"))
+    assert sorted(path.name for path in tmp_path.rglob("*")) == ["neighbour-1", "unit"]
+
+
+def test_middle_cores_run_the_tests_that_use_ansible():
+    oldest, middle, *_others, newest = ({os.path.basename(file) for file in part.command[5:]} for part in parts.core())
+    assert oldest == newest == set()
+    assert {"test_generated_files.py", "test_forked.py", "test_events.py"} <= middle
+    assert "test_planner.py" not in middle
+
+
+@pytest.mark.parametrize(
+    ("program", "name", "selected"),
+    [
+        ("", "live", "live/long"),
+        ("", "live/short", "live/short"),
+        ("Vault v1.0.0", "live", "live/long live/short"),
+        ("OpenBao v2.6.2", "live", "live/long live/short"),
+        ("", "sequences", "sequences/holdfast sequences/vault"),
+        ("OpenBao v2.6.2", "sequences", "sequences/holdfast sequences/openbao"),
+        ("OpenBao v2.6.2", "sequences/vault", "sequences/vault"),
+    ],
+)
+def test_what_ci_or_another_product_covers_runs_on_request(monkeypatch, program, name, selected):
+    def collect(_option, markers, *paths, **environment):
+        if parts.SEQUENCES in paths:
+            return {parts.SEQUENCES: ["a"]}
+        return {"test_long.py": ["a"]} if "gate" in markers else {"test_long.py": ["a"], "test_short.py": ["b"]}
+
+    monkeypatch.setenv("BAO_BIN", program)
+    monkeypatch.setattr(parts, "collect", collect)
+    monkeypatch.setattr(parts, "version_of", str)
+    monkeypatch.setattr(parts.live_server, "vault", lambda *version: f"Vault v{parts.live_server.VERSION}")
+    assert [part.name for part in parts.select([name], parts.GATES)] == selected.split()
+
+
+@pytest.mark.parametrize("seals", [["static"], ["transit"], ["static", "transit"]])
+def test_eight_sequences_have_every_step_and_most_pairs(seals):
+    sequences = {seed: sequence_steps.draw(seed, seals, seals == ["static"]) for seed in range(30)}
+    chosen, possible = (
+        {pair for seed in seeds for pair in sequence_steps.pairs(sequences[seed])}
+        for seeds in (sequence_steps.covering_seeds(sequences, 8), sequences)
+    )
+    assert {later for _step, later in chosen} == {later for _step, later in possible}
+    assert len(chosen) >= 0.75 * len(possible)
+
+
+def test_a_nightly_run_has_a_new_seed_that_repeats_it(clone, monkeypatch, capsys):
+    runs = []
+    monkeypatch.setattr(Runner, "run", lambda runner, selected: runs.append(selected) or {})
+    nightly.main(["sim", "attack"], clone.root)
+    seed = re.findall(r"SEED=(\d+)", capsys.readouterr().out)[0]
+    nightly.main(["sim", "attack", f"--seed={seed}"], clone.root)
+    nightly.main(["sim", "attack"], clone.root)
+    assert runs[0] == runs[1]
+    assert not [part for part in runs[0] if part in runs[2]]
+
+
+@pytest.mark.parametrize(("command", "status"), [("true", 0), ("false", 1), ("echo 'soak: skipped, no rclone'", 1)])
+def test_a_nightly_run_fails_unless_everything_passes(clone, monkeypatch, command, status):
+    clone.commands = {"one": command}
+    monkeypatch.setattr(nightly, "gates", lambda seed, seconds: parts.GATES)
+    assert nightly.main([], clone.root) == status
