@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+env:
+  ALLOWED_SKIPS: .ci/allowed-skips.txt
+jobs:
+  fast:
+    name: test on Python ${{ matrix.python }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.12", "3.13", "3.14"]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+          cache: pip
+          cache-dependency-path: requirements/dev.txt
+      - run: make test KEEP_GOING=1
+  slow:
+    name: ${{ matrix.target }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        target:
+          - check
+          - check-workflows
+          - test-sanity
+          - test-released
+          - test-node-slow
+          - test-collection-slow
+          - test-live
+          - test-hosts
+          - test-roles
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0  # Some tests install an earlier release from its commit.
+          persist-credentials: false
+      - uses: ./.github/actions/set-up
+      - name: Run make ${{ matrix.target }}, and fail on an unexpected skip
+        run: sudo env "PATH=$PATH" "ALLOWED_SKIPS=$ALLOWED_SKIPS" python3 -m tools.ci.run_targets ${{ matrix.target }}

@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed of a run to repeat
+permissions:
+  contents: read
+jobs:
+  nightly:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        gate: [sim, attack, sequences, soak]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/set-up
+      - run: make nightly GATE=${{ matrix.gate }}
+        env:
+          SEED: ${{ inputs.seed }}
+      - name: Keep the logs and the fuzzer's failing inputs
+        if: failure()
+        uses: actions/upload-artifact@v5
+        with:
+          name: ${{ matrix.gate }}
+          include-hidden-files: true
+          path: |
+            .state/gates/results/*.log
+            node/tests/fuzz/corpus/
