@@ -292,6 +292,14 @@ gates: venv ## Run the checks that CI skips, and continue where the last run end
 	@$(BIN)/python -m tools.gates $(if $(CHANGED),--changed='$(CHANGED)') $(if $(filter-out 0,$(AGAIN)),--again) \
 	  $(if $(filter-out 0,$(LIST)),--list) $(if $(MINUTES),--minutes='$(MINUTES)') $(GATE)
 
+.PHONY: nightly
+nightly: venv ## Run long fuzzing, the soak, and further simulator seeds and sequences; SEED repeats a run, GATE selects some
+	@$(BIN)/python -m tools.gates.nightly --seconds='$(SECONDS)' $(if $(SEED),--seed='$(SEED)') $(GATE)
+
+.PHONY: check-workflows
+check-workflows: venv ## Check the GitHub workflows with actionlint from conda-forge
+	@$(BIN)/python -m tools.ci.workflows
+
 .PHONY: test-hosts
 test-hosts: venv ## Run the `make hosts` scenarios that are marked for CI
 	cd tests && ../$(BIN)/python -m hosts --ci
