@@ -9,7 +9,7 @@ import re
 from tools.gates import sources
 from tools.gates.parts import Part
 
-WHOLE_TREE_GATES = ("licences", "sanity", "importer", "site")
+WHOLE_TREE_GATES = ("licences", "sanity", "importer", "site", "released")
 SERVER_GATES = ("kubernetes", "sim", "mutants", "faults", "attack", "ui", "terraform", "clients")
 # The test code that a gate runs, besides the `source` of each part.
 TEST_CODE = {
@@ -18,7 +18,6 @@ TEST_CODE = {
     **dict.fromkeys(("sim", "mutants"), ("node/tests/sim/**/*.py",)),
     **dict.fromkeys(("ui", "terraform", "clients"), ("tests/clients/*/*.py",)),
     "awx": ("tests/awx/**/*.py",),
-    "released": ("tests/released/**/*.py",),
     "hosts": ("tests/hosts/**/*.py",),
     "kubernetes": ("node/tests/unit/discovery/*.py",),
     "faults": ("node/tests/chaos/**/*.py", "node/tests/raft/*.py"),

@@ -21,6 +21,7 @@ GATE_OF_SETTING = {
     "HOLDFAST_AWX_": "awx",
     "HVAC_": "clients",
     "KUBECONFIG": "kubernetes",
+    "NODE_BINARY": "released",
     "RELEASED": "released",
 }
 PACKING_GATES = ("ee", "importer", "sanity")  # The artefact has only the files that git tracks.

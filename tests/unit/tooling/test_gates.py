@@ -336,7 +336,7 @@ def test_the_parts_that_cover_a_file(path, covering):
     [
         ("playbooks/test_joining", "tests/framework/new.py", True),
         ("playbooks/test_joining", "tests/servers/conftest.py", True),
-        ("playbooks/test_joining", "tests/playbooks/data.md", True),
+        ("playbooks/test_joining", "tests/playbooks/data.yml", True),
         ("playbooks/test_joining", "tools/checkout.py", True),
         ("playbooks/test_joining", "ansible.cfg", True),
         ("playbooks/test_joining", "plugins/plugin_utils/_steps/drill.py", True),
