@@ -49,7 +49,7 @@ class Site:
             command, env=settings, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
         )
         if result.returncode:
-            message = result.stdout.partition("fatal:")[2] or result.stderr
+            message = result.stdout.partition("FAILED! =>")[2] or result.stderr
             raise Fault(f"{playbook} fails: {message.partition('NO MORE HOSTS')[0][:500]}")
         return bool(re.search(r"\bchanged=[1-9]", result.stdout))
 
