@@ -48,7 +48,7 @@ def configure(cluster: Cluster, home: pathlib.Path, mount: str, **settings: str)
             "-i",
             "localhost,",
             "-e",
-            f"ansible_python_interpreter={sys.executable}",
+            f"ansible_python_interpreter='{sys.executable}'",
             "play.json",
         ],
         cwd=home,

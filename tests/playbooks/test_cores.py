@@ -22,7 +22,7 @@ def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archi
     if not python:
         pytest.skip(f"ansible-core {version} needs Python {checks.CORES[version][0]}, which is not on this machine")
     cluster = LocalCluster(tmp_path, archive)
-    hosts = ("-e", f"holdfast_node_python={sys.executable}")  # The archive was built for this interpreter.
+    hosts = ("-e", f"holdfast_node_python='{sys.executable}'")  # The archive was built for this interpreter.
     cluster.programs = checks.venv(f"play-{version}", f"ansible-core=={version}.*", *NEEDS, python=python)
     snapshots = tmp_path / "cluster-snapshots"
     try:

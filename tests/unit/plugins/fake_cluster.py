@@ -10,12 +10,14 @@ faults by setting attributes.
 from __future__ import annotations
 
 import base64
+import contextlib
 import dataclasses
 import datetime
 import io
 import json
 import math
 import pathlib
+import socket
 import ssl
 import tarfile
 import threading
@@ -151,7 +153,7 @@ class FakeNode:
         self.port = self.server.server_address[1]
         self.url = f"https://127.0.0.1:{self.port}"
         self.address = f"127.0.0.1:{self.port + 1}"
-        self.thread = threading.Thread(target=self.server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True)
+        self.thread = threading.Thread(target=self.server.serve_forever, daemon=True)
         self.thread.start()
 
     @property
@@ -163,6 +165,8 @@ class FakeNode:
         return bool(self.cluster and not self.sealed and self.cluster.leader == self.node_id)
 
     def stop(self) -> None:
+        with contextlib.suppress(OSError):  # It may be stopped already.
+            self.server.socket.shutdown(socket.SHUT_RDWR)  # This wakes the server's thread at once.
         self.server.shutdown()
         self.server.server_close()
 

@@ -58,6 +58,7 @@ def test_every_module_in_the_group_uses_the_action_plugin() -> None:
     assert set(API_OPTIONS) <= bound
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "more", [{}, {"delegate_to": "localhost"}, {"vars": {"holdfast_api": False}}], ids=["controller", "delegated", "no"]
 )

@@ -7,6 +7,8 @@ import json
 import pathlib
 import typing as t
 
+import pytest
+
 from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
 
 UNUSABLE = {
@@ -26,6 +28,7 @@ def run(home: pathlib.Path, tasks: list[dict[str, t.Any]], *options: str) -> tup
     return play(str(home / "play"), "-i", str(home / "hosts.json"), *options, home=home)
 
 
+@pytest.mark.slow
 def test_files_are_managed_without_reaching_the_host(tmp_path: pathlib.Path) -> None:
     directory = tmp_path / "keys"
     tasks = [

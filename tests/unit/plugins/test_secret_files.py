@@ -100,6 +100,7 @@ def test_a_missing_password_stops_a_ca_rotation_before_any_change(tmp_path: path
     assert {path: path.read_bytes() for path in tmp_path.iterdir()} == before
 
 
+@pytest.mark.slow
 def test_the_tasks_of_a_play_use_its_passwords(tmp_path: pathlib.Path) -> None:
     pki(tmp_path)
     ca = {"ca_key": encrypt(tmp_path / "ca.key"), "ca_cert": "ca.pem"}

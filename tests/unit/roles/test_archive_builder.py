@@ -74,6 +74,7 @@ def test_the_archive_has_the_installer_lock_and_wheels(builder: types.ModuleType
     assert list(tmp_path.glob(".build-*")) == []
 
 
+@pytest.mark.slow
 def test_the_wheel_has_all_of_the_source(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
     """The collection may be installed inside a user's repository. Its .gitignore must not apply to the server's source."""
     source = tmp_path / "collections" / "node"

@@ -9,9 +9,11 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
 from framework import ROOT
 
 
+@pytest.mark.slow
 def test_the_role_inspects_a_host_with_spaces_in_paths(tmp_path: pathlib.Path) -> None:
     place = tmp_path / "my clones"
     (place / "ansible_collections" / "holdfast").mkdir(parents=True)

@@ -20,7 +20,7 @@ bad:
 hosts:
 \t@echo 'replace: skipped, only root can start machines'
 units:
-\t@{sys.executable} -m pytest -q -ra --color=yes -p no:cacheprovider test_example.py
+\t@"{sys.executable}" -m pytest -q -ra --color=yes -p no:cacheprovider test_example.py
 """
 
 

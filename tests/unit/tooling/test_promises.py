@@ -8,6 +8,7 @@ import re
 import subprocess
 import sys
 
+import pytest
 from framework import ROOT
 
 PROMISES = {
@@ -28,6 +29,7 @@ sys.exit(pytest.main(["--collect-only", "-qq", "-p", "no:cacheprovider", "-m", "
 """
 
 
+@pytest.mark.slow
 def test_ci_selects_a_test_of_each_promise():
     files = [path for path in ROOT.glob("tests/playbooks/test_*.py") if "mark.promise" in path.read_text()]
     environment = {**os.environ, "BAO_BIN": "vault"}

@@ -48,7 +48,16 @@ class Plays:
             "ANSIBLE_COLLECTIONS_PATH": paths,
             "PYTHONUNBUFFERED": "1",
         }
-        command = [program, "-i", "a,b,", "-c", "local", "-e", f"ansible_python_interpreter={sys.executable}", str(self.place / "play.yml")]
+        command = [
+            program,
+            "-i",
+            "a,b,",
+            "-c",
+            "local",
+            "-e",
+            f"ansible_python_interpreter='{sys.executable}'",
+            str(self.place / "play.yml"),
+        ]
         self.started.append(
             subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
         )
