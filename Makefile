@@ -170,7 +170,8 @@ test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues a
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-pythons test-released test-sanity check test-roles
+	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-pythons \
+	  test-released test-sanity check test-roles check-workflows
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`

@@ -34,6 +34,9 @@ jobs:
   slow:
     name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
+    container:
+      image: buildpack-deps:bookworm  # Debian 12 with git
+      options: --privileged --init --volume /tmp  # The tests create namespaces and overlay mounts.
     timeout-minutes: 60
     strategy:
       fail-fast: false
@@ -55,4 +58,4 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/set-up
       - name: Run make ${{ matrix.target }}, and fail on an unexpected skip
-        run: sudo env "PATH=$PATH" "ALLOWED_SKIPS=$ALLOWED_SKIPS" python3 -m tools.ci.run_targets ${{ matrix.target }}
+        run: python3 -m tools.ci.run_targets ${{ matrix.target }}

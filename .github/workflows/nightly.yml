@@ -13,6 +13,9 @@ permissions:
 jobs:
   nightly:
     runs-on: ubuntu-24.04
+    container:
+      image: buildpack-deps:bookworm  # Debian 12 with git
+      options: --privileged --init --volume /tmp  # The tests create namespaces and overlay mounts.
     timeout-minutes: 180
     strategy:
       fail-fast: false

@@ -11,10 +11,11 @@ import subprocess
 import sys
 
 import pytest
+from released.versions import COMMITS
 
 from framework import ROOT
 
-RELEASE_0_2 = "1c3d46d0"
+RELEASE_0_2 = COMMITS["0.2.0"]
 
 
 def release_0_2_archive(home: pathlib.Path) -> str:

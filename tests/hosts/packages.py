@@ -16,6 +16,7 @@ import zipfile
 
 from framework import ROOT
 from framework.release_mirror import Mirror, Signer
+from released.versions import COMMITS
 
 from tools.live_server import release as release_file
 
@@ -26,7 +27,7 @@ from .images import Failed, image
 PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.41"))
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
 THIS = "this"
-PREVIOUS, PREVIOUS_COMMIT = "previous", "f6717211"  # Version 0.3.0.
+PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS["0.3.0"]
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.
 THEIRS = {LIVE, OLDER, VAULT}
 # Other server releases are made from the checkout by appending a line to this file.
