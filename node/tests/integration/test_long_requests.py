@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -52,6 +52,15 @@ def ask(server: Server, method: str, target: str, headers: dict[str, str], body:
             return client.recv(4096).partition(b"\r\n")[0]
         except ConnectionError:
             return b""
+
+
+def attempts(server: Server) -> Iterator[None]:
+    """Yield once, and again if the server has logged anything meanwhile, because only a repeated stall counts."""
+    log_size = server.log.stat().st_size
+    yield
+    server.get("sys/health")  # A stall is logged after its step, which may already have sent the response.
+    if server.log.stat().st_size > log_size:
+        yield
 
 
 def test_long_request_lines_and_headers(make_cluster: Callable[[int], LocalCluster]) -> None:
@@ -112,7 +121,7 @@ def test_every_field_of_a_body(make_cluster: Callable[[int], LocalCluster], stra
             rest = json.dumps({name: value for name, value in others.items() if name != parameter.name})[1:-1]
             for value in values(parameter):
                 body = b'{"%s": %s%s}' % (parameter.name.encode(), value, f", {rest}".encode() if rest else b"")
-                for _ in range(2):
+                for _ in attempts(server):
                     ask(server, "POST", target, headers, body)
     assert server.get("sys/health").status == 200
 
@@ -138,7 +147,7 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], LocalCluster]) -
         stranger = row.token is AuthRequirement.NONE
         for item in row.parameters:
             body = json.dumps({item.name: MEGABYTES[:BY_STRANGERS] if stranger else MEGABYTES}).encode()
-            for _ in range(2):
+            for _ in attempts(server):
                 answer = server.post(target, body, token=token)
                 assert answer.status not in (0, 500), (row.path, item.name)
                 assert stranger or answer.json["errors"][0].startswith(f"{item.name} is too long"), answer.body
@@ -151,7 +160,7 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], LocalCluster]) -
         ("secret/metadata/a", {"custom_metadata": {"a": MEGABYTES}}),
         ("secret/metadata/a", {"custom_metadata": {"a": "ä" * 1_000_000}}),
     ):
-        for _ in range(2):
+        for _ in attempts(server):
             assert server.post(target, data, token=token).status in (400, 413), target
     assert server.get("sys/health").status == 200
 

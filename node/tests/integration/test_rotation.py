@@ -39,6 +39,7 @@ def test_every_server_gets_a_certificate_of_the_new_authority(make_cluster: Make
     writer.start()
     assert cluster.leader().post("sys/storage/raft/tls").status == 204
     wait_for(lambda: not tls(cluster)["rotating"], "the rotation is over")
+    wait_for(lambda: len(writer.acknowledged) > 10, "enough writes are acknowledged")
     writer.halt.set()
     writer.join()
     after = tls(cluster)["authorities"]
@@ -59,7 +60,6 @@ def test_every_server_gets_a_certificate_of_the_new_authority(make_cluster: Make
         cluster.unseal(server)
     cluster.join(cluster.add("n4"), cluster.leader())
     cluster.wait_voters(4)
-    assert len(writer.acknowledged) > 10
     for name in writer.acknowledged:
         assert value_of(cluster.leader(), name) == name
 

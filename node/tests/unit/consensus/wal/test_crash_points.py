@@ -15,7 +15,6 @@ from dataclasses import replace
 import pytest
 
 from holdfast.consensus.wal import replay, writer
-from tests.polling import eventually
 from tests.sim import world as sim
 from tests.sim.node import Node
 from tests.sim.world import World
@@ -42,7 +41,7 @@ def write(world: World, count: int, until: Callable[[], bool] = lambda: False) -
         if leader is not None:
             world.write(leader, f"k{number % 60}", bytes([number % 251]) * VALUE)
         world.run(world.now + 0.03)
-        if eventually():
+        if until():
             return
 
 
