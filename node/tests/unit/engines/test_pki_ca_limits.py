@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from typing import Any
 
 import pytest
@@ -177,8 +178,12 @@ async def test_number_of_keys_and_issuers(pki: Mounted, monkeypatch: pytest.Monk
 
 async def test_number_of_requests_that_wait_for_a_key() -> None:
     workers = asymmetric.Workers("test")
-    *results, error = await asyncio.gather(*(workers.run(int) for _ in range(257)), return_exceptions=True)
-    assert (results, error.status) == ([0] * 256, 429)
+    release = threading.Event()
+    requests = asyncio.gather(*(workers.run(release.wait) for _ in range(257)), return_exceptions=True)
+    await asyncio.sleep(0)
+    release.set()
+    *results, error = await requests
+    assert (results, error.status) == ([True] * 256, 429)
     assert await workers.run(int) == 0
 
 
