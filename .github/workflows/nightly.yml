@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        gate: [sim, attack, sequences, soak]
+        gate: [properties, sim, attack, sequences, soak]
     steps:
       - uses: actions/checkout@v5
         with:

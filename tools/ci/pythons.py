@@ -38,7 +38,7 @@ def installed(version: str) -> str:
 
 
 def passes(python: str) -> bool:
-    """Return whether `make cluster`, `make clean` and `make test` succeed with this interpreter."""
+    """Return whether `make test`, `make cluster` and `make clean` succeed with this interpreter."""
     own_settings = ("MAKE", "MFLAGS", "HOLDFAST_", "PYTHONPATH")
     environment = {name: value for name, value in os.environ.items() if not name.startswith(own_settings)}
     environment["HOLDFAST_BASE_PORT"] = str(free_base())
@@ -46,7 +46,7 @@ def passes(python: str) -> bool:
         checkout.copy(checkout.files(), pathlib.Path(directory))
         statuses = [
             subprocess.run(["make", target, f"PYTHON={python}"], cwd=directory, env=environment, check=False).returncode
-            for target in ("cluster", "clean", "test")
+            for target in ("test", "cluster", "clean")
         ]
     return not any(statuses)
 

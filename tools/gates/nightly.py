@@ -22,7 +22,9 @@ def gates(seed: int, seconds: int) -> parts.Gates:
     """Return the nightly tests. Each parser is fuzzed for `seconds`, and the other tests grow in proportion."""
     soak_minutes = seconds / 15
     sequence_count = math.ceil(seconds / 60)
+    properties = (*parts.PYTEST, "-m", "hypothesis", "--hypothesis-profile=thorough", f"--hypothesis-seed={seed}")
     return {
+        "properties": lambda: [Part("properties", properties, "node", concurrent=True)],
         "sim": lambda: parts.sim(range(seed, seed + 2 * seconds)),
         "attack": lambda: parts.fuzzing(seconds, HOLDFAST_SEED=str(seed)),
         "sequences": lambda: parts.sequences(range(seed, seed + sequence_count)),
@@ -33,7 +35,7 @@ def gates(seed: int, seconds: int) -> parts.Gates:
 def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
     """Run the selected parts, whether or not they have passed before. Return 1 unless all of them pass."""
     parser = argparse.ArgumentParser(prog="python -m tools.gates.nightly")
-    parser.add_argument("names", nargs="*", help="sim, attack, sequences, soak or their parts; all by default")
+    parser.add_argument("names", nargs="*", help="properties, sim, attack, sequences, soak or their parts; all by default")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().choice(NEW_SEEDS))
     parser.add_argument("--seconds", type=int, default=900, help="the time for fuzzing each parser")
     options = parser.parse_args(arguments)
