@@ -127,9 +127,9 @@ demo: venv ## Demonstrate building, growing, shrinking, backing up and restoring
 
 .PHONY: lint
 lint: venv ## Run ruff and check the import contracts
-	cd node && ruff check . && lint-imports --no-cache
+	cd node && ruff check . && lint-imports --no-cache --no-logo
 	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
-	PYTHONPATH=build $(BIN)/lint-imports --no-cache
+	PYTHONPATH=build $(BIN)/lint-imports --no-cache --no-logo
 
 .PHONY: check
 check: venv ## Run all linters and type checks

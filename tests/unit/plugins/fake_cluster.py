@@ -19,6 +19,7 @@ import math
 import pathlib
 import socket
 import ssl
+import sys
 import tarfile
 import threading
 import time
@@ -41,6 +42,14 @@ def make_tls(directory: pathlib.Path) -> pathlib.Path:
         place = pki_certificate.CertificatePaths(str(directory / f"{name}.pem"), str(directory / f"{name}.key"), *ca)
         pki_certificate.issue(place, pki_certificate.CertificateSpec("server", name, names, 30, 1), now)
     return directory
+
+
+class QuietServer(ThreadingHTTPServer):
+    """A server that prints no traceback when a client hangs up or rejects its certificate."""
+
+    def handle_error(self, request, client_address):
+        if not isinstance(sys.exc_info()[1], OSError):
+            super().handle_error(request, client_address)
 
 
 @dataclasses.dataclass
@@ -142,7 +151,7 @@ class FakeNode:
         self.drop_init_answer = False
         self.stuck_at: float = math.inf  # The last log index that it receives.
         self.after_force_unsealable = 0  # How often it rejects the snapshot's keys before accepting them.
-        self.server = ThreadingHTTPServer(("127.0.0.1", 0), _handler(self))
+        self.server = QuietServer(("127.0.0.1", 0), _handler(self))
         self.server.daemon_threads = True
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(lab.tls / f"{certificate}.pem", lab.tls / f"{certificate}.key")
