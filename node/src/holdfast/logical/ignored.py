@@ -11,6 +11,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from holdfast.logical.fields import parse_duration
 from holdfast.logical.path_spec import Grants, PathSpec
 from holdfast.logical.response import ApiError, Operation, Response
 
@@ -118,7 +119,15 @@ def _is_lost_restriction(name: str, data: Mapping[str, Any], route: PathSpec[Any
     if not _RESTRICTION.search(name) or is_empty(data[name]):
         return False
     replacement = _replacement(name, route)
-    return not replacement or data.get(replacement) != data[name]
+    return not replacement or not _is_same_limit(data.get(replacement), data[name])
+
+
+def _is_same_limit(value: object, other: object) -> bool:
+    """Return whether two values are equal, or are two spellings of one duration or number."""
+    try:
+        return value == other or parse_duration(value) == parse_duration(other)
+    except (ValueError, OverflowError):
+        return False
 
 
 def _unrecognized(names: Collection[str]) -> list[str]:

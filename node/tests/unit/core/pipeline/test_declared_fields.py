@@ -74,6 +74,7 @@ async def test_a_route_with_a_field_for_policies_or_members_says_that_it_grants(
         ("auth/token/roles/a", {"max_ttl": "4h"}, 400, "cannot enforce max_ttl; use token_explicit_max_ttl"),
         ("auth/token/roles/a", {"max_ttl": "4h", "token_explicit_max_ttl": "5h"}, 400, "cannot enforce max_ttl"),
         ("auth/token/roles/a", {"max_ttl": "4h", "token_explicit_max_ttl": "4h"}, 200, "max_ttl has no effect"),
+        ("auth/token/roles/a", {"max_ttl": "4h", "token_explicit_max_ttl": 14400}, 200, "max_ttl has no effect"),
         ("auth/token/roles/a", {"max_ttl": "0", "disabled": "false", "name": "a"}, 204, ""),
         ("sys/policies/acl/a", {"policy": "#", "version": 1, "modified": "2026-01-01T00:00:00Z"}, 204, ""),
         ("sys/policies/acl/a", {"policy": "#", "allow_wildcards_in_identity_templates": True}, 200, "allow_wildcards"),
