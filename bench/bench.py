@@ -18,8 +18,8 @@ sys.path.insert(0, str(ROOT / "node"))
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from tests.integration.harness import LocalCluster as LocalCluster
 from tests.integration.harness import Server as Server
+from tests.integration.harness import ServerGroup as ServerGroup
 from tests.integration.harness import wait_for as wait_for
 
 VALUE = "x" * 1024
@@ -139,7 +139,7 @@ def processor_time(server: Server) -> float:
 
 
 def load(
-    cluster: LocalCluster, server: Server, path: str, write: bool, connections: int, seconds: int, keys: int = KEYS
+    cluster: ServerGroup, server: Server, path: str, write: bool, connections: int, seconds: int, keys: int = KEYS
 ) -> tuple[float, float]:
     """Load `server`. Return the requests per second, and the µs of all servers' processor time for one request.
 

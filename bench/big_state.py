@@ -36,7 +36,7 @@ sys.path.insert(0, str(ROOT / "node" / "src"))
 import urllib3
 from holdfast.snapshot.archive import ArchiveReader, ArchiveWriter, Meta
 from holdfast.state.records import EntryDecoder, encode_entry, encoded_size
-from tests.integration.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import Server, ServerGroup, wait_for
 
 MIB = 1024 * 1024
 # The bytes to write while a follower is stopped, or a fifth of the state if that is more. This exceeds the log that a leader retains.
@@ -64,7 +64,7 @@ def used(folder: Path) -> int:
 class Probe:
     """A client that alternates reads and writes on the leader and records the longest gaps between responses."""
 
-    def __init__(self, cluster: LocalCluster, server: Server) -> None:
+    def __init__(self, cluster: ServerGroup, server: Server) -> None:
         self.server = server
         self._cluster = cluster
         self._stop = threading.Event()
@@ -111,7 +111,7 @@ class BigState:
         self.folder = folder
         self.size = mib * MIB
         self.value = value
-        self.cluster = LocalCluster(folder / "cluster")
+        self.cluster = ServerGroup(folder / "cluster")
         self.archive = folder / "archive.snap"
         self.rows: list[str] = []
 

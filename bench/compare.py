@@ -20,7 +20,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from bench.bench import KEYS, ROOT, LocalCluster, Server, certificate, lua, wrk
+from bench.bench import KEYS, ROOT, Server, ServerGroup, certificate, lua, wrk
 from bench.outages import KINDS, outage
 from bench.ratios import spread, table
 
@@ -43,7 +43,7 @@ class Side:
     source: Path
 
 
-class SideCluster(LocalCluster):
+class SideCluster(ServerGroup):
     """A cluster that runs one of the compared versions."""
 
     def __init__(self, side: Side, folder: Path, tls: tuple[Path, Path]) -> None:

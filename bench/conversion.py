@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 
 from bench import snapshots
-from bench.bench import LocalCluster, certificate
+from bench.bench import ServerGroup, certificate
 
 
 def convert(source: Path, to: str, keys: list[str]) -> Path:
@@ -38,7 +38,7 @@ def main() -> None:
     """Generate a snapshot with 100,000 secrets of 1 KiB, or as many as the argument says, and convert it."""
     count = int(sys.argv[1]) if sys.argv[1:] else 100_000
     with tempfile.TemporaryDirectory() as name:
-        cluster, file = LocalCluster(Path(name), tls=certificate(Path(name))), Path(name, "snapshot")
+        cluster, file = ServerGroup(Path(name), tls=certificate(Path(name))), Path(name, "snapshot")
         try:
             cluster.build(1).mount()
             snapshots.generate(cluster, "secret/data/key", count, file)

@@ -19,7 +19,7 @@ from holdfast.identity import records
 from holdfast.identity.records import Alias, Entity, Group
 
 from bench import snapshots
-from bench.bench import LocalCluster, certificate, memory, wait_for
+from bench.bench import ServerGroup, certificate, memory, wait_for
 
 TEAMS, SHARED_GROUPS, READERS = 100, 500, 1000
 
@@ -50,7 +50,7 @@ def show(name: str, work: Callable[[int], object], times: int = 9) -> None:
     print(f"  {name:<36} {statistics.median(seconds) * 1000:8.1f} ms", flush=True)
 
 
-def measure(cluster: LocalCluster, count: int, snapshot: Path) -> None:
+def measure(cluster: ServerGroup, count: int, snapshot: Path) -> None:
     server = cluster.leader()
     server.post("auth/token/roles/people", {"allowed_entity_aliases": ["*"]})
     snapshots.extended(cluster, snapshot, partial(identities, count, server.get("sys/auth").data["token/"]["accessor"]))
@@ -80,7 +80,7 @@ def measure(cluster: LocalCluster, count: int, snapshot: Path) -> None:
 def main() -> None:
     for count in map(int, sys.argv[1:] or ["10000", "100000"]):
         with tempfile.TemporaryDirectory() as name:
-            cluster = LocalCluster(Path(name), tls=certificate(Path(name)))
+            cluster = ServerGroup(Path(name), tls=certificate(Path(name)))
             try:
                 measure(cluster.build(1), count, Path(name, "snapshot"))
             finally:

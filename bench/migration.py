@@ -21,7 +21,7 @@ from pathlib import Path
 import requests
 
 from bench import snapshots
-from bench.bench import ROOT, LocalCluster, certificate
+from bench.bench import ROOT, ServerGroup, certificate
 
 sys.path.append(str(ROOT / "tests"))
 
@@ -30,7 +30,7 @@ from framework.migrations import BUILD, MOVE, Pair, Side
 
 def generate(place: Path, count: int) -> list[str]:
     """Write a snapshot of holdfast with `count` KV v2 secrets of 1 KiB, and return the options that restore it."""
-    cluster = LocalCluster(place, tls=certificate(place))
+    cluster = ServerGroup(place, tls=certificate(place))
     try:
         cluster.build(1).mount()
         snapshots.generate(cluster, "secret/data/key", count, place / "snapshot")

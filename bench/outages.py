@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from bench.bench import LocalCluster, Server, wait_for
+from bench.bench import Server, ServerGroup, wait_for
 
 _CLIENTS = 4
 
@@ -45,7 +45,7 @@ def _until_written(servers: list[Server], since: float) -> float:
     return time.monotonic() - since
 
 
-def killed(cluster: LocalCluster) -> float:
+def killed(cluster: ServerGroup) -> float:
     """Kill the leader with SIGKILL, and return the seconds until a write succeeds."""
     leader = cluster.leader()
     others = [server for server in cluster.servers.values() if server is not leader]
@@ -58,7 +58,7 @@ def killed(cluster: LocalCluster) -> float:
     return took
 
 
-def halted(cluster: LocalCluster) -> float:
+def halted(cluster: ServerGroup) -> float:
     """Pause the leader with SIGSTOP, and return the seconds until a write succeeds."""
     leader = cluster.leader()
     others = [server for server in cluster.servers.values() if server is not leader]
@@ -70,7 +70,7 @@ def halted(cluster: LocalCluster) -> float:
     return took
 
 
-def all_killed(cluster: LocalCluster) -> float:
+def all_killed(cluster: ServerGroup) -> float:
     """Kill all servers, start and unseal them one by one, and return the seconds until a write succeeds."""
     servers = list(cluster.servers.values())
     with _clients(servers):
@@ -84,14 +84,14 @@ def all_killed(cluster: LocalCluster) -> float:
         return _until_written(servers, started)
 
 
-KINDS: dict[str, Callable[[LocalCluster], float]] = {
+KINDS: dict[str, Callable[[ServerGroup], float]] = {
     "leader killed": killed,
     "leader stopped (SIGSTOP)": halted,
     "all three killed, started and unsealed": all_killed,
 }
 
 
-def outage(cluster: LocalCluster, kind: str) -> float:
+def outage(cluster: ServerGroup, kind: str) -> float:
     """Cause an outage and return its duration in seconds. Wait for the cluster to recover fully before returning."""
     took = KINDS[kind](cluster)
     cluster.wait_voters(len(cluster.servers))

@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from bench.bench import ROOT, LocalCluster, Server
+from bench.bench import ROOT, Server, ServerGroup
 
 _PLACE = ROOT / ".state" / "bench" / "installed"
 
@@ -48,7 +48,7 @@ def installed() -> Path:
     return _PLACE / "venv" / "bin" / "holdfast"
 
 
-class ProgramCluster(LocalCluster):
+class ProgramCluster(ServerGroup):
     """A cluster whose servers run `program`."""
 
     def __init__(self, program: Path, folder: Path, tls: tuple[Path, Path] | None) -> None:

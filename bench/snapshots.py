@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from pathlib import Path
 
-from bench.bench import LocalCluster, Server, accepted, secret, wait_for  # isort: skip  # knows where the tests are
+from bench.bench import ServerGroup, Server, accepted, secret, wait_for  # isort: skip  # knows where the tests are
 
 from holdfast.barrier.keyring import KEYRING_KEY, Keyring, encrypt_value
 from holdfast.barrier.shamir import combine_key
@@ -30,7 +30,7 @@ _MODEL = "model-secret"  # The name of the secret that `generate` copies.
 
 
 @contextlib.contextmanager
-def _request(cluster: LocalCluster, server: Server, upload: Path | None) -> Iterator[http.client.HTTPResponse]:
+def _request(cluster: ServerGroup, server: Server, upload: Path | None) -> Iterator[http.client.HTTPResponse]:
     """Download a snapshot, or stream `upload` to the server, and yield the successful response."""
     assert cluster.tls is not None
     trust = ssl.create_default_context(cafile=cluster.tls[0])
@@ -46,7 +46,7 @@ def _request(cluster: LocalCluster, server: Server, upload: Path | None) -> Iter
         yield response
 
 
-def save(cluster: LocalCluster, file: Path) -> float:
+def save(cluster: ServerGroup, file: Path) -> float:
     """Save a snapshot in `file`, and return the seconds that it took."""
     leader = cluster.leader()
     file.unlink(missing_ok=True)
@@ -56,7 +56,7 @@ def save(cluster: LocalCluster, file: Path) -> float:
     return time.monotonic() - started
 
 
-def restore(cluster: LocalCluster, file: Path, path: str) -> float:
+def restore(cluster: ServerGroup, file: Path, path: str) -> float:
     """Restore `file`, and return the seconds until the leader serves its secret `path`, which is deleted first.
 
     OpenBao responds before it has restored anything, so the response alone would not do.
@@ -81,7 +81,7 @@ def copy_and_hash(file: Path) -> float:
     return took
 
 
-def generate(cluster: LocalCluster, path: str, count: int, file: Path) -> None:
+def generate(cluster: ServerGroup, path: str, count: int, file: Path) -> None:
     """Write a snapshot of `cluster` to `file`, with the readable secrets 0 to `count` - 1 under `path`.
 
     It writes one secret through the API, and copies its stored entries under each name. OpenBao encrypts the names in
@@ -97,7 +97,7 @@ def generate(cluster: LocalCluster, path: str, count: int, file: Path) -> None:
     extended(cluster, file, copies)
 
 
-def extended(cluster: LocalCluster, file: Path, more: Callable[[Mapping[str, bytes]], Mapping[str, bytes]]) -> None:
+def extended(cluster: ServerGroup, file: Path, more: Callable[[Mapping[str, bytes]], Mapping[str, bytes]]) -> None:
     """Write a snapshot of `cluster` to `file`, with the entries that `more` returns for the decrypted existing ones."""
     save(cluster, file)
     decoder, stored = EntryDecoder(), {}

@@ -24,7 +24,7 @@ from typing import Any
 
 from cryptography import x509
 
-from bench.bench import ROOT, LocalCluster, Server, accepted, memory
+from bench.bench import ROOT, Server, ServerGroup, accepted, memory
 from bench.engines import CSR, HOLDFAST, prepared
 
 sys.path.append(str(ROOT / "tests"))
@@ -52,7 +52,7 @@ class Member(Api):
 class Load:
     """The clients, and all that the cluster has acknowledged to them. Tokens and serial numbers have their expiry."""
 
-    def __init__(self, cluster: LocalCluster) -> None:
+    def __init__(self, cluster: ServerGroup) -> None:
         self.cluster, self.counts = cluster, Counter[str]()
         self.secrets: dict[str, int] = {}
         self.ciphertexts: dict[str, str] = {}
@@ -145,7 +145,7 @@ def usage(server: Server) -> dict[str, int]:
     return {"MiB of memory": memory(server), "open files": files, "MiB on disk": blocks // 2048}
 
 
-def disturb(cluster: LocalCluster, number: int) -> None:
+def disturb(cluster: ServerGroup, number: int) -> None:
     """Kill and restart a server. That is the leader, unless n1 leads, which gives way in every second round."""
     if cluster.leader().node_id == "n1" and number % 2:
         accepted(cluster.leader(), "sys/step-down")

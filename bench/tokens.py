@@ -20,7 +20,7 @@ ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "node"))
 sys.path.insert(0, str(ROOT / "node" / "src"))
 
-from tests.integration.harness import LocalCluster, Server, held, wait_for
+from tests.integration.harness import Server, ServerGroup, held, wait_for
 
 CONNECTIONS = 64
 PATIENCE = 1800.0  # seconds
@@ -61,7 +61,7 @@ def timed(name: str, work: Callable[[], object], logins: float = 0.0) -> float:
     return seconds
 
 
-def measure(cluster: LocalCluster, count: int) -> None:
+def measure(cluster: ServerGroup, count: int) -> None:
     """Create `count` tokens and time their removal, once for each way to remove them."""
     server = cluster.leader()
 
@@ -117,7 +117,7 @@ def main() -> None:
     os.environ["HOLDFAST_STEP_LIMIT"] = "20"
     print(f"{count:,} tokens, {CONNECTIONS} connections")
     with tempfile.TemporaryDirectory(prefix="holdfast-bench-") as folder:
-        cluster = LocalCluster(Path(folder))
+        cluster = ServerGroup(Path(folder))
         try:
             measure(cluster.build(1), count)
         finally:

@@ -33,15 +33,17 @@ def is_clone(root: pathlib.Path = ROOT) -> bool:
     return (root / ".git").exists()
 
 
-def files(*patterns: str, root: pathlib.Path = ROOT) -> list[str]:
-    """Return the files that .gitignore does not exclude, whether git tracks them or not."""
+def files(*patterns: str, root: pathlib.Path = ROOT, tracked: bool = False) -> list[str]:
+    """Return the files that .gitignore does not exclude. With `tracked`, a clone's untracked files are left out."""
     with tempfile.TemporaryDirectory() as empty_repository:
         git = ["git"]
         if not is_clone(root):
             subprocess.run(["git", "init", "--quiet", "--bare", empty_repository], check=True)
             git += [f"--git-dir={empty_repository}", "--work-tree=."]
-        command = [*git, "ls-files", "-z", "--cached", "--others", "--exclude-standard", *patterns]
-        names = subprocess.check_output(command, cwd=root, text=True).split("\0")
+        command = [*git, "ls-files", "-z", "--cached"]
+        if not (tracked and is_clone(root)):
+            command += ["--others", "--exclude-standard"]
+        names = subprocess.check_output([*command, *patterns], cwd=root, text=True).split("\0")
     return [name for name in names if (root / name).is_file()]
 
 

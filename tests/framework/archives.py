@@ -18,12 +18,17 @@ from framework import ROOT
 RELEASE_0_2 = COMMITS["0.2.0"]
 
 
-def release_0_2_archive(home: pathlib.Path) -> str:
-    """Build the archive of holdfast 0.2.0 from this checkout's history."""
-    sources = subprocess.run(["git", "archive", RELEASE_0_2, "node", "roles"], cwd=ROOT, capture_output=True, check=False)
+def unpack_release_0_2(home: pathlib.Path, *folders: str) -> None:
+    """Unpack version 0.2.0 from this checkout's history, or skip the test."""
+    sources = subprocess.run(["git", "archive", RELEASE_0_2, *folders], cwd=ROOT, capture_output=True, check=False)
     if sources.returncode:
         pytest.skip("this checkout lacks the history with the release 0.2.0")
     subprocess.run(["tar", "-x", "-C", home], input=sources.stdout, check=True)
+
+
+def release_0_2_archive(home: pathlib.Path) -> str:
+    """Build the archive of holdfast 0.2.0."""
+    unpack_release_0_2(home, "node", "roles")
     return _build(home, home / "cache")
 
 

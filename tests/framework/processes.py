@@ -36,6 +36,7 @@ class ServerProcess:
     ) -> None:
         self.program = program
         self.home = home
+        self.node_id = node_id
         self.port, self._reservation = reserve_ports(PORTS, offsets=(0, 1))
         self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.port}"
         self.cluster_address = f"127.0.0.1:{self.port + 1}"

@@ -9,8 +9,9 @@ import os
 import pathlib
 import shutil
 import subprocess
-import time
 import typing as t
+
+from framework.waiting import until
 
 BUCKET = "backups"
 SECRET_KEY = "s3-secret-of-the-tests"
@@ -61,8 +62,9 @@ def _create_bucket(endpoint: str, server: subprocess.Popen[bytes], log: pathlib.
     """Wait until the server stores objects."""
     environment = {"PATH": os.environ["PATH"], "RCLONE_CONFIG": os.devnull, **credentials(endpoint, "admin")}
     command = ["rclone", "rcat", "--retries=1", "--low-level-retries=1", "--timeout=20s", f":s3:{BUCKET}/.ready"]
-    deadline = time.monotonic() + START_TIMEOUT_S
-    while subprocess.run(command, env=environment, input=b"ready", capture_output=True, check=False).returncode:
-        if server.poll() is not None or time.monotonic() > deadline:
-            raise OSError(f"the S3 server does not start: {log.read_text()[-1500:]}")
-        time.sleep(0.5)
+
+    def stores_objects() -> bool:
+        assert server.poll() is None, f"the S3 server has ended: {log.read_text()[-1500:]}"
+        return subprocess.run(command, env=environment, input=b"ready", capture_output=True, check=False).returncode == 0
+
+    until(stores_objects, lambda: f"the S3 server does not start: {log.read_text()[-1500:]}", START_TIMEOUT_S, ignore=())

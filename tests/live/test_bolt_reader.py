@@ -65,7 +65,7 @@ def killed(server: ServerProcess, session: requests.Session) -> Written:
 
     until(agrees)
     server.stop()
-    assert found[0].members == (Peer(server.node_id, server.address, True),)
+    assert found[0].members == (Peer(server.node_id, server.cluster_address, True),)
     last = bolt.read(str(server.home / "data"))
     assert last.position >= found[0].position
     return Written(server.home / "data", last)

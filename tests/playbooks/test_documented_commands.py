@@ -37,7 +37,7 @@ LATER = {
     "holdfast.raft.recover_quorum": "this cluster has a quorum; test_recover_quorum.py does it",
     "holdfast_shares_file=ann.asc": "the keys of keepers are in test_keepers.py",
     "holdfast_rotate_seal_key=true": "this cluster has no static seal; test_seal_key_rotation.py does it",
-    "holdfast_reboot=true": "the machine of the tests cannot be rebooted; tests/hosts/scenarios/rolling.yml does it",
+    "holdfast_reboot=true": "the machine of the tests cannot be rebooted; tests/hosts/scenarios/maintenance.yml does it",
     "bao operator generate-root": "what is typed depends on what was printed; node/tests/client/test_secrets.py does it",
 }
 PROGRAMS = ("ansible-playbook ", "ansible-doc ", "curl ", "bao ", ".venv/bin/holdfast ")

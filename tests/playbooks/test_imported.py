@@ -14,6 +14,7 @@ import sys
 import pytest
 from framework import ROOT
 
+from tools import checkout
 from tools.release import artefact
 
 PLAYBOOKS = sorted(path.stem for path in (ROOT / "playbooks").glob("*.yml"))
@@ -71,7 +72,7 @@ class Repository:
 @pytest.fixture(scope="module")
 def installation(tmp_path_factory):
     directory = tmp_path_factory.mktemp("installation")
-    package = artefact.build(ROOT, directory, wheels=False, names=artefact.names_for_tests())
+    package = artefact.build(ROOT, directory, wheels=False, names=checkout.files(tracked=True))
     Repository(directory, directory / "collections", "").shell(f"ansible-galaxy collection install --offline {package.name}")
     return directory / "collections"
 

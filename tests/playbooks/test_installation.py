@@ -18,7 +18,6 @@ from framework import ROOT
 
 from tools import checkout
 from tools.local_cluster import LocalCluster
-from tools.release.artefact import names_for_tests
 
 PROGRAMS = pathlib.Path(sys.executable).parent
 README = (ROOT / "README.md").read_text()
@@ -40,7 +39,7 @@ def run(place: pathlib.Path, *command: object, **variables: str) -> str:
 def repository(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     """Return a git repository with the checkout's tracked files, including uncommitted edits."""
     place = tmp_path_factory.mktemp("repository")
-    checkout.copy(names_for_tests(), place)
+    checkout.copy(checkout.files(tracked=True), place)
     identity = ("-c", "user.name=Test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false")
     for command in (["init", "--quiet"], ["add", "--all"], [*identity, "commit", "--quiet", "-m", "Test"]):
         run(place, "git", *command)

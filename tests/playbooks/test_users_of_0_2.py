@@ -6,8 +6,7 @@ from __future__ import annotations
 import subprocess
 
 import pytest
-from framework import ROOT
-from framework.archives import RELEASE_0_2, release_0_2_archive
+from framework.archives import release_0_2_archive, unpack_release_0_2
 from framework.products import LIVE
 
 from tools.live_server import release
@@ -39,7 +38,7 @@ def test_no_routine_run_counts_as_a_saved_snapshot(tmp_path):
 def test_a_new_default_restarts_no_server_that_the_run_cannot_unseal(tmp_path):
     tree = tmp_path / "old" / "ansible_collections" / "holdfast" / "raft"
     tree.mkdir(parents=True)
-    subprocess.run(["tar", "-xC", tree], input=subprocess.check_output(["git", "archive", RELEASE_0_2], cwd=ROOT), check=True)
+    unpack_release_0_2(tree)
     cluster = LocalCluster(tmp_path, str(release(LIVE, tmp_path)))
     cluster.inventory = tree / "inventories" / "local.yml"
     environment = {**cluster.environment, "ANSIBLE_COLLECTIONS_PATH": str(tmp_path / "old")}

@@ -26,6 +26,11 @@ TEST_CODE = {
 # Each pattern is matched against the start of a path.
 PAGE = r"docs/|[^/]+\.md$"
 TEST_FILE = r"(node/)?tests/(?!integration/targets/).*/test_\w+\.py$"
+# Like test files, these count only for the parts that import or name them.
+HELPERS = (
+    r"tests/(framework|hosts)/\w+\.py$|node/tests/(sim|chaos|fuzz|browser)/.*\.py$"
+    r"|tests/released/|tests/corrected\.txt$|tools/gates/nightly\.py$"
+)
 # These folders count only for test code that names them.
 SIDE_FOLDERS = ("bench", "changelogs", ".ci", ".github")
 COLLECTION_FOLDERS = ("plugins", "playbooks", "roles", "meta", "inventories", "awx", "examples", "extensions")
@@ -53,7 +58,7 @@ def depends_on(part: Part, path: str) -> bool:
         return True
     if re.match(PAGE, path):
         return _reads_page(code, posixpath.basename(path))
-    if re.match(TEST_FILE, path):
+    if re.match(TEST_FILE, path) or re.match(HELPERS, path):
         return False
     if path.startswith("tests/hosts/scenarios/"):
         return part.gate != "hosts" and "scenarios" in code.names

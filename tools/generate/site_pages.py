@@ -15,7 +15,9 @@ import subprocess
 import sys
 import urllib.parse
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from tools import checkout
+from tools.checkout import ROOT
+
 NEEDS = (
     "antsibull-docs==2.28.0",
     "sphinx==9.0.4",
@@ -154,10 +156,7 @@ def add_toctree(page: pathlib.Path, option: str, entries: list[str]) -> None:
 def copy_sources(source: pathlib.Path) -> None:
     """Copy the pages and the files that they link to, and add the Sphinx configuration and the navigation."""
     patterns = ["*.md", "docs/images/*", "examples/*", "inventories/example.yml", "inventories/openbao.yml", "monitoring/*"]
-    names = subprocess.run(["git", "ls-files", *patterns], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
-    for name in names:
-        (source / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, source / name)
+    checkout.copy(checkout.files(*patterns, tracked=True), source)
     (source / "conf.py").write_text(CONF)
     for name, text in {"static/tables.css": CSS, "templates/extrabody.html": HEADER}.items():
         (source / name).parent.mkdir()

@@ -31,11 +31,6 @@ def known(root: pathlib.Path, *options: str) -> list[str]:
     return [name for name in done.stdout.split("\0") if (root / name).is_file()]
 
 
-def names_for_tests() -> list[str]:
-    """Return the tracked files of a clone, or the files of a source archive."""
-    return known(ROOT) if checkout.is_clone() else checkout.files()
-
-
 def build(root: pathlib.Path, place: pathlib.Path, wheels: bool = True, names: t.Sequence[str] = ()) -> pathlib.Path:
     """Build the artefact in `place` and return its path, or raise CalledProcessError.
 

@@ -25,7 +25,6 @@ from tools.ci.pythons import interpreter
 from tools.generate import site_pages as site
 from tools.local_cluster import build_archive
 from tools.release.artefact import build as build_artefact
-from tools.release.artefact import names_for_tests
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PLACE = ROOT / ".state" / "gates"
@@ -90,7 +89,7 @@ def minor(requirement: str) -> str:
 
 def artefact() -> pathlib.Path:
     """Build the Galaxy artefact from the current checkout and return its path."""
-    return build_artefact(ROOT, PLACE, names=names_for_tests())
+    return build_artefact(ROOT, PLACE, names=files(tracked=True))
 
 
 def prepare(tree: pathlib.Path) -> None:
@@ -252,7 +251,7 @@ def documents() -> bool:
     linted = run(
         programs / "antsibull-docs", *lint, checkout("documented"), PATH=search, ANSIBLE_COLLECTIONS_PATH=str(PLACE / "documented")
     )
-    return run(programs / "python", ROOT / "tools" / "generate" / "site_pages.py", ROOT / "build" / "site") and linted
+    return run(programs / "python", "-m", "tools.generate.site_pages", ROOT / "build" / "site") and linted
 
 
 def licences() -> bool:

@@ -11,13 +11,13 @@ from typing import Any
 from playwright.sync_api import Page, expect
 
 from tests.browser.chromium import press
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 
 
 @contextlib.contextmanager
-def cluster_with_ui(folder: Path, size: int) -> Iterator[LocalCluster]:
+def cluster_with_ui(folder: Path, size: int) -> Iterator[ServerGroup]:
     """Run a cluster with KV version 2 at secret/, version 1 at plain/, and userpass."""
-    cluster = LocalCluster(folder, settings={"ui": True})
+    cluster = ServerGroup(folder, settings={"ui": True})
     try:
         cluster.build(size).mount()
         write(cluster.leader(), "sys/mounts/plain", type="kv")

@@ -11,7 +11,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.chromium import press, screenshot
 from tests.browser.servers import cluster_with_ui, sign_in, token_with
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group
 from tests.polling import wait_for
 from tests.postgres import Postgres
@@ -59,7 +59,7 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
         expect(main).not_to_contain_text("Failure tolerance")
 
 
-def unseal_in_another_tab(first: Page, cluster: LocalCluster, server: Server) -> None:
+def unseal_in_another_tab(first: Page, cluster: ServerGroup, server: Server) -> None:
     page = first.context.new_page()
     page.goto(f"{server.address}/ui")
 
@@ -87,7 +87,7 @@ def unseal_in_another_tab(first: Page, cluster: LocalCluster, server: Server) ->
 
 
 def test_a_server_that_is_not_initialised_names_the_playbook(page: Page, tmp_path: Path) -> None:
-    cluster = LocalCluster(tmp_path, settings={"ui": True})
+    cluster = ServerGroup(tmp_path, settings={"ui": True})
     try:
         page.goto(cluster.add("n1").address)
         expect(page.get_by_role("main")).to_contain_text("holdfast.raft.build")

@@ -16,7 +16,7 @@ from typing import Any
 
 import urllib3
 
-from tests.integration.harness import Answer, LocalCluster, Server
+from tests.integration.harness import Answer, Server, ServerGroup
 from tests.linearizability import Operation, dump
 from tests.linearizability.operations import CAS, DELETE, READ, WRITE
 from tests.polling import wait_for
@@ -61,7 +61,7 @@ class History:
 class Connection:
     """One client's HTTP connections. Sockets belong to the network namespace of the thread that opened them."""
 
-    def __init__(self, cluster: LocalCluster) -> None:
+    def __init__(self, cluster: ServerGroup) -> None:
         trust: dict[str, Any] = {"ca_certs": str(cluster.tls[0])} if cluster.tls else {}
         self._pool = urllib3.PoolManager(maxsize=2, retries=False, **trust)
         self._token = cluster.token
@@ -105,7 +105,7 @@ class Client(threading.Thread):
     """A client thread whose choices depend only on `random`."""
 
     def __init__(
-        self, name: str, cluster: LocalCluster, history: History, random: Random, keys: int, enter: Enter
+        self, name: str, cluster: ServerGroup, history: History, random: Random, keys: int, enter: Enter
     ) -> None:
         super().__init__(name=name, daemon=True)
         self._cluster, self._history, self._random, self._enter = cluster, history, random, enter
@@ -237,7 +237,7 @@ class Load:
     """A group of clients that run for the duration of a `with` block."""
 
     def __init__(
-        self, cluster: LocalCluster, seed: int, clients: int = 6, keys: int = 3, enter: Enter = contextlib.nullcontext
+        self, cluster: ServerGroup, seed: int, clients: int = 6, keys: int = 3, enter: Enter = contextlib.nullcontext
     ) -> None:
         self.history = History()
         self.cluster = cluster

@@ -21,7 +21,7 @@ from cryptography.x509.oid import NameOID
 from tests.chaos.client import MOUNTS, Load
 from tests.chaos.judge import TOTALS
 from tests.chaos.shim import Shim
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 
@@ -50,7 +50,7 @@ def certificate(folder: Path, addresses: list[str]) -> tuple[Path, Path]:
     return paths
 
 
-def mount_both(cluster: LocalCluster) -> None:
+def mount_both(cluster: ServerGroup) -> None:
     """Mount kv version 1 and version 2."""
     for version, path in MOUNTS.items():
         answer = cluster.leader().post(f"sys/mounts/{path}", {"type": "kv", "options": {"version": version}})
@@ -64,7 +64,7 @@ def configure(server: Server, options: dict[str, Any]) -> None:
     server.config.write_text(json.dumps(config))
 
 
-class FaultCluster(LocalCluster):
+class FaultCluster(ServerGroup):
     """A cluster in which each server gets a fault-injection shim, if the library is available."""
 
     def __init__(
@@ -113,7 +113,7 @@ def kill(*servers: Server) -> None:
         server.process.wait()
 
 
-def restart(cluster: LocalCluster, *servers: Server) -> None:
+def restart(cluster: ServerGroup, *servers: Server) -> None:
     """Start the servers that are down, then unseal them."""
     for server in servers:
         server.start()
@@ -132,7 +132,7 @@ def resume(server: Server) -> None:
     server.signal(signal.SIGCONT)
 
 
-def another_leads(cluster: LocalCluster, old: Server) -> Server:
+def another_leads(cluster: ServerGroup, old: Server) -> Server:
     """Wait for a leader other than `old` and return it."""
 
     def find() -> Server | None:
@@ -172,7 +172,7 @@ def sleep_and_answer(load: Load, old: Server, asleep: Callable[[], None] = lambd
         reader.close()
 
 
-def term(cluster: LocalCluster) -> int:
+def term(cluster: ServerGroup) -> int:
     """Return the highest term among the servers' last log entries."""
     servers = wait_for(
         lambda: cluster.leader().get("sys/storage/raft/autopilot/state", timeout=5.0).data.get("servers"),

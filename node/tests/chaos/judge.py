@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.chaos.client import LEDGER, TIMEOUT, Connection, History, Load, keep
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.test_faults import state_on_disk
 from tests.linearizability import Model, Register, Versioned, check
 from tests.polling import wait_for
@@ -52,7 +52,7 @@ def linearizable(history: History, folder: Path) -> None:
     TOTALS.keys += len({o.key for o in history.operations})
 
 
-def present(cluster: LocalCluster, server: Server, names: list[str]) -> None:
+def present(cluster: ServerGroup, server: Server, names: list[str]) -> None:
     """Assert that every acknowledged key is readable through this server."""
 
     def read(part: list[str]) -> list[str]:
@@ -72,7 +72,7 @@ def present(cluster: LocalCluster, server: Server, names: list[str]) -> None:
     )
 
 
-def lead(cluster: LocalCluster, server: Server) -> None:
+def lead(cluster: ServerGroup, server: Server) -> None:
     """Make this one of three servers the leader, by having the leader step down while the third is paused."""
 
     def leads() -> bool:
@@ -93,7 +93,7 @@ def lead(cluster: LocalCluster, server: Server) -> None:
     wait_for(leads, f"{server.node_id} leads", 60)
 
 
-def _same_disks(cluster: LocalCluster) -> None:
+def _same_disks(cluster: ServerGroup) -> None:
     """Stop all servers and assert that every disk holds the leader's whole log and the same state."""
 
     def level() -> bool:

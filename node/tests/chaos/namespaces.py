@@ -14,7 +14,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 
 CLONE_NEWNET = 0x40000000
 HUB = "10.77.0.254"
@@ -98,7 +98,7 @@ class FarServer(Server):
         self._pool.clear()  # its connection came from inside
 
 
-class FarCluster(LocalCluster):
+class FarCluster(ServerGroup):
     def __init__(self, folder: Path, network: Network, tls: tuple[Path, Path] | None = None) -> None:
         super().__init__(folder, tls)
         self.network = network

@@ -22,7 +22,7 @@ import hvac
 import requests
 from requests.adapters import HTTPAdapter
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 T = TypeVar("T")
@@ -36,7 +36,7 @@ POLICY = 'path "secret/data/app" { capabilities = ["read"] }'
 _FAST = {"performance_multiplier": "1", "autopilot_reconcile_interval": "1s", "autopilot_update_interval": "500ms"}
 
 
-class Cluster(LocalCluster):
+class Cluster(ServerGroup):
     """A cluster of holdfast servers, or of those that CLIENTS_SERVER names."""
 
     def add(self, node_id: str, data: Path | None = None) -> Server:

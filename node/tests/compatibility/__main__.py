@@ -15,7 +15,7 @@ from typing import Any
 
 from tests.compatibility import identities, page
 from tests.compatibility.answers import ask
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 
 # OpenBao does not create its data directory, so create it next to the configuration.
 _OPENBAO = 'config="${2#-config=}"; mkdir -p "${config%config.json}data"; exec "$0" "$@"'
@@ -23,7 +23,7 @@ _OPENBAO = 'config="${2#-config=}"; mkdir -p "${config%config.json}data"; exec "
 
 def record_identities(folder: Path) -> None:
     """Run the script about identity and logins on one OpenBao server, and store its transcript with a line for each step."""
-    cluster = LocalCluster(folder)
+    cluster = ServerGroup(folder)
     try:
         server = cluster.build(1).leader()
 

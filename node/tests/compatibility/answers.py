@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from holdfast.cluster.ca import new_request
-from tests.integration.harness import Answer, LocalCluster, Server
+from tests.integration.harness import Answer, Server, ServerGroup
 from tests.integration.sharing import Group
 from tests.polling import wait_for
 from tests.postgres import Postgres
@@ -33,7 +33,7 @@ class Kinds:
     """
 
     def __init__(
-        self, cluster: LocalCluster, others: dict[str, Server], subject: Server | None = None, pause: float = 0
+        self, cluster: ServerGroup, others: dict[str, Server], subject: Server | None = None, pause: float = 0
     ) -> None:
         self.cluster = cluster
         self.others = others
@@ -159,7 +159,7 @@ CALLS = (
 )
 
 
-def with_raft(cluster: LocalCluster, pause: float = 0) -> Kinds:
+def with_raft(cluster: ServerGroup, pause: float = 0) -> Kinds:
     """Build a cluster with Raft storage and a server in every role."""
     cluster.build(2)
     others = {kind: cluster.add(kind) for kind in ("non-voter", "sealed", "removed")}
@@ -194,7 +194,7 @@ def ask(folder: Path, pause: float = 0) -> Answers:
     found: Answers = {call.name: {} for call in CALLS}
     with (
         closing(Postgres()) as postgres,
-        closing(LocalCluster(folder / "raft")) as cluster,
+        closing(ServerGroup(folder / "raft")) as cluster,
         closing(Group(folder / "ha", _TABLE, {"BAO_PG_CONNECTION_URL": postgres.url()})) as group,
     ):
         for kinds in (with_raft(cluster, pause), with_ha_storage(group, pause)):

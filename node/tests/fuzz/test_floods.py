@@ -21,7 +21,7 @@ from tests.chaos.cluster import certificate
 from tests.fuzz.conftest import TABLE
 from tests.fuzz.flood import KINDS
 from tests.fuzz.load import Seen, Writer, clients
-from tests.integration.harness import SOURCE, LocalCluster, Server
+from tests.integration.harness import SOURCE, Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
@@ -32,7 +32,7 @@ DESCRIPTORS = 1024  # per server; low enough to be exhausted
 PROMPT = 1.0  # seconds for an answer to sys/health
 
 
-class Cluster(LocalCluster):
+class Cluster(ServerGroup):
     """A cluster whose servers have a low limit on open files."""
 
     def add(self, node_id: str, data: Path | None = None) -> Server:

@@ -16,7 +16,7 @@ import pytest
 
 from tests.chaos.cluster import certificate
 from tests.fuzz.flood import KINDS
-from tests.integration.harness import SOURCE, LocalCluster, Server
+from tests.integration.harness import SOURCE, Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
@@ -27,7 +27,7 @@ FEW = 20  # uncollected objects allowed per type, after hundreds of connections
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     folder = tmp_path_factory.mktemp("garbage")
-    cluster = LocalCluster(folder, certificate(folder, ["127.0.0.1"]))
+    cluster = ServerGroup(folder, certificate(folder, ["127.0.0.1"]))
     patch = pytest.MonkeyPatch()
     patch.setattr(Server, "program", [sys.executable, "-m", "tests.fuzz.uncollected"])
     patch.setenv("FOUND", str(folder / "found"))

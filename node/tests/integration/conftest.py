@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from holdfast.eventloop import watchdog
-from tests.integration.harness import LocalCluster, held
+from tests.integration.harness import ServerGroup, held
 
 # CPU milliseconds allowed for one step of a server's event loop. The goal is 20 (try HOLDFAST_STEP_LIMIT=20), but steps
 # take up to 2.5 times as long on shared CPUs.
@@ -48,12 +48,12 @@ def never_held(tmp_path: Path) -> Iterator[None]:
 
 
 @pytest.fixture
-def make_cluster(tmp_path: Path) -> Iterator[Callable[[int], LocalCluster]]:
+def make_cluster(tmp_path: Path) -> Iterator[Callable[[int], ServerGroup]]:
     """Yield a factory for clusters, and stop all their processes afterwards."""
-    made: list[LocalCluster] = []
+    made: list[ServerGroup] = []
 
-    def build(count: int = 3) -> LocalCluster:
-        cluster = LocalCluster(tmp_path / f"c{len(made)}")
+    def build(count: int = 3) -> ServerGroup:
+        cluster = ServerGroup(tmp_path / f"c{len(made)}")
         made.append(cluster)
         return cluster.build(count)
 

@@ -221,7 +221,7 @@ class Server:
         return self.request("POST", path, body, **more)
 
 
-class LocalCluster:
+class ServerGroup:
     """A cluster of local servers, with its unseal keys and root token."""
 
     def __init__(
@@ -242,7 +242,7 @@ class LocalCluster:
         server.start()
         return server
 
-    def build(self, count: int = 3, node_id: str = "n{}") -> LocalCluster:
+    def build(self, count: int = 3, node_id: str = "n{}") -> ServerGroup:
         first = self.add(node_id.format(1))
         answer = first.post("sys/init", {"secret_shares": 3, "secret_threshold": self.threshold})
         assert answer.status == 200, answer.body

@@ -12,14 +12,14 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from tests.integration.harness import Answer, LocalCluster, Server
+from tests.integration.harness import Answer, Server, ServerGroup
 from tests.linearizability import Operation, Versioned, check
 from tests.polling import wait_for
 
 _NAMES = ("k0", "k1", "k2")
 
 
-class Group(LocalCluster):
+class Group(ServerGroup):
     """Servers that share the `storage` block. With `ha_storage`, Raft elects the leader; otherwise the storage does."""
 
     def __init__(

@@ -17,12 +17,12 @@ from typing import Any
 import hvac
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
 def log_of(server: Server) -> Path:
@@ -41,7 +41,7 @@ def reload(server: Server, says: str) -> None:
     wait_for(lambda: server.log.read_text().count(says) > before, f"{server.node_id} says: {says}")
 
 
-def audited(cluster: LocalCluster) -> tuple[Server, list[Server]]:
+def audited(cluster: ServerGroup) -> tuple[Server, list[Server]]:
     """Give every server its own audit file. Return the leader and the standbys."""
     cluster.mount()
     leader = cluster.leader()
@@ -59,7 +59,7 @@ def entries(path: Path) -> list[Any]:
     return [json.loads(line) for line in path.read_text().splitlines()]
 
 
-def seen(cluster: LocalCluster, answer: Any) -> list[tuple[str, str]]:
+def seen(cluster: ServerGroup, answer: Any) -> list[tuple[str, str]]:
     """Return which servers logged which audit entries for a request."""
     assert answer.status == 200, answer.body
     return [

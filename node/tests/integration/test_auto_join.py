@@ -11,7 +11,7 @@ from typing import Any
 import boto3.session
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 from tests.unit.discovery.kube_api import TOKEN, Certificates, KubeApi, pod
 
@@ -22,9 +22,9 @@ SECRET = "planted/secret+access=key"
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
+def cluster(tmp_path: Path) -> Iterator[ServerGroup]:
     """Yield a cluster with a single server."""
-    cluster = LocalCluster(tmp_path / "cluster")
+    cluster = ServerGroup(tmp_path / "cluster")
     try:
         cluster.build(1)
         yield cluster
@@ -68,7 +68,7 @@ def ec2() -> Iterator[str]:
 
 
 def joined(
-    cluster: LocalCluster, node_id: str, expression: str, environment: dict[str, str] | None = None, **more: Any
+    cluster: ServerGroup, node_id: str, expression: str, environment: dict[str, str] | None = None, **more: Any
 ) -> Server:
     """Start a server and join it through the API with the auto_join `expression`."""
     server = cluster.servers[node_id] = Server(cluster.folder / node_id, node_id)
@@ -81,7 +81,7 @@ def joined(
     return server
 
 
-def test_dns_and_aws(cluster: LocalCluster, ec2: str) -> None:
+def test_dns_and_aws(cluster: ServerGroup, ec2: str) -> None:
     port = int(cluster.leader().address.rpartition(":")[2])
     joined(cluster, "n2", "provider=dns host=localhost", auto_join_port=port)
     words = (
@@ -92,7 +92,7 @@ def test_dns_and_aws(cluster: LocalCluster, ec2: str) -> None:
     assert SECRET not in server.log.read_text()
 
 
-def test_a_stanza_with_k8s_waits_for_a_pod_that_is_ready(cluster: LocalCluster, api: KubeApi, tmp_path: Path) -> None:
+def test_a_stanza_with_k8s_waits_for_a_pod_that_is_ready(cluster: ServerGroup, api: KubeApi, tmp_path: Path) -> None:
     leader = cluster.leader().address.rpartition(":")[2]
     server = cluster.servers["n2"] = Server(cluster.folder / "n2", "n2")
     config = json.loads(server.config.read_text())

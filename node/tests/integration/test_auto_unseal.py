@@ -11,13 +11,13 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group, enter
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
 def configure(server: Server, *seals: dict[str, Any]) -> None:
@@ -52,7 +52,7 @@ def restart(*servers: Server) -> None:
         server.start()
 
 
-def open_all(cluster: LocalCluster) -> None:
+def open_all(cluster: ServerGroup) -> None:
     """Unseal every server with the keys that it asks for, as an operator would after a power failure."""
     for server in cluster.servers.values():
         if status(server)["sealed"]:
@@ -62,7 +62,7 @@ def open_all(cluster: LocalCluster) -> None:
         wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")
 
 
-def by_themselves(cluster: LocalCluster) -> None:
+def by_themselves(cluster: ServerGroup) -> None:
     """Restart all servers at once and wait for them to unseal automatically."""
     restart(*cluster.servers.values())
     answer = cluster.leader().get("secret/data/a")

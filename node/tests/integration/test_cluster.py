@@ -13,10 +13,10 @@ from functools import partial
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
 def put(server: Server, name: str, value: str, timeout: float = 5.0) -> int:
@@ -35,7 +35,7 @@ def is_sealed(server: Server) -> bool:
 class Writer(threading.Thread):
     """A thread that writes to any available server and records the acknowledged writes."""
 
-    def __init__(self, cluster: LocalCluster, prefix: str) -> None:
+    def __init__(self, cluster: ServerGroup, prefix: str) -> None:
         super().__init__(daemon=True)
         self.cluster = cluster
         self.prefix = prefix

@@ -32,7 +32,7 @@ from holdfast.consensus.transport.frames import FORWARD, HELLO, RAFT, REQUEST, F
 from holdfast.consensus.transport.hello import Hello
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Identity
-from tests.integration.harness import SOURCE, LocalCluster
+from tests.integration.harness import SOURCE, ServerGroup
 from tests.integration.host import settings
 from tests.polling import wait_for
 from tests.ports import free_ports
@@ -40,7 +40,7 @@ from tests.ports import free_ports
 pytestmark = pytest.mark.slow
 
 HUGE = codec.MAX_NUMBER
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
 class Host:

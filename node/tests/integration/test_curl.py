@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 from holdfast.snapshot.inspect import pieces_of, verify
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group, filled_by_one
 from tests.integration.test_join import certificate
 from tests.polling import wait_for
@@ -86,8 +86,8 @@ def reader(tmp_path: Path, tls: tuple[Path, Path] | None) -> Reader:
 
 
 @pytest.fixture
-def cluster(tmp_path: Path, tls: tuple[Path, Path] | None) -> Iterator[LocalCluster]:
-    found = LocalCluster(tmp_path / "c", tls)
+def cluster(tmp_path: Path, tls: tuple[Path, Path] | None) -> Iterator[ServerGroup]:
+    found = ServerGroup(tmp_path / "c", tls)
     yield found
     found.close()
 
@@ -125,7 +125,7 @@ def leaves(reader: Reader, asked: Server, server: Server) -> None:
 
 
 def test_the_requests_of_the_page(
-    cluster: LocalCluster, reader: Reader, tls: tuple[Path, Path] | None, tmp_path: Path
+    cluster: ServerGroup, reader: Reader, tls: tuple[Path, Path] | None, tmp_path: Path
 ) -> None:
     """Raft as storage, through the leader and through a standby."""
     cluster.build(2).mount()

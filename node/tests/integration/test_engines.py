@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from cryptography import x509
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
@@ -21,8 +21,8 @@ PLAINTEXT = "cGxhbnRlZC12YWx1ZQ=="
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
-    found = LocalCluster(tmp_path, settings={"unsafe_allow_api_audit_creation": True})
+def cluster(tmp_path: Path) -> Iterator[ServerGroup]:
+    found = ServerGroup(tmp_path, settings={"unsafe_allow_api_audit_creation": True})
     try:
         yield found.build(3)
     finally:
@@ -48,7 +48,7 @@ def revoke_one(server: Server) -> None:
     write(server, "pki/revoke", serial_number=write(server, "pki/issue/stored", common_name="a")["serial_number"])
 
 
-def test_keys_and_revocations_are_the_same_on_all_servers(cluster: LocalCluster, tmp_path: Path) -> None:
+def test_keys_and_revocations_are_the_same_on_all_servers(cluster: ServerGroup, tmp_path: Path) -> None:
     leader, log = cluster.leader(), tmp_path / "audit.json"
     standby, other = (server for server in cluster.running() if server is not leader)
     write(standby, "sys/audit/file", type="file", options={"file_path": str(log)})

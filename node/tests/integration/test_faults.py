@@ -24,13 +24,13 @@ from holdfast.consensus.wal import writer as wal_writer
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.state import files
 from holdfast.state.machine import State
-from tests.integration.harness import Answer, LocalCluster, Server
+from tests.integration.harness import Answer, Server, ServerGroup
 from tests.integration.test_cluster import Writer, put, value_of
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 BIG = "v" * 500_000
 
 
@@ -54,7 +54,7 @@ def state_on_disk(server: Server) -> tuple[int, Callable[[int], dict[str, tuple[
     return recovered.commit, at
 
 
-def assert_same_states(cluster: LocalCluster) -> None:
+def assert_same_states(cluster: ServerGroup) -> None:
     """Stop all servers; their disks must hold the same state."""
     for server in cluster.servers.values():
         assert server.stop() == 0
@@ -88,7 +88,7 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", "-l", str(mount)], check=True)
 
 
-class DiskCluster(LocalCluster):
+class DiskCluster(ServerGroup):
     """A cluster in which some servers use a different data directory."""
 
     def __init__(self, folder: Path, data: dict[str, Path]) -> None:

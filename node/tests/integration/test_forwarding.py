@@ -15,17 +15,17 @@ from pathlib import Path
 import pytest
 
 from holdfast.snapshot.archive import ArchiveReader
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
 MIB = 1024 * 1024
 PATH = "/v1/sys/storage/raft/snapshot"
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
-def filled(make_cluster: Make, mib: int) -> tuple[LocalCluster, Server, Server]:
+def filled(make_cluster: Make, mib: int) -> tuple[ServerGroup, Server, Server]:
     """Return a cluster holding `mib` MiB of data, its leader and a standby."""
     cluster = make_cluster(3)
     cluster.mount()
@@ -82,7 +82,7 @@ def sockets(server: Server) -> int:
     return count
 
 
-def elections(cluster: LocalCluster) -> int:
+def elections(cluster: ServerGroup) -> int:
     return sum(server.log.read_text().count("leads=true") for server in cluster.servers.values())
 
 

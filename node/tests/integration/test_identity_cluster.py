@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.harness import LocalCluster
+from tests.integration.harness import ServerGroup
 from tests.integration.sharing import Group
 from tests.integration.test_keys import rekey
 from tests.polling import wait_for
@@ -20,7 +20,7 @@ from tests.postgres import Postgres
 pytestmark = pytest.mark.slow
 
 
-def test_a_change_of_groups_counts_at_once_on_every_server(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_a_change_of_groups_counts_at_once_on_every_server(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()
     for path, body in {
@@ -79,7 +79,7 @@ def test_a_change_of_groups_counts_at_once_on_every_server(make_cluster: Callabl
     wait_for(lambda: statuses() == [200] * 3, "every server to serve reads again")
 
 
-def first_logins_make_one_entity_each(cluster: LocalCluster) -> None:
+def first_logins_make_one_entity_each(cluster: ServerGroup) -> None:
     """Log ten roles in concurrently while the leader is killed, and check their entities afterwards and after a rekey."""
     first, roles = cluster.leader(), [f"role{number}" for number in range(10)]
     assert first.post("sys/auth/approle", {"type": "approle"}).status == 204
@@ -106,7 +106,7 @@ def first_logins_make_one_entity_each(cluster: LocalCluster) -> None:
     assert set(map(log_in, roles)) == found
 
 
-def test_entities_survive_a_leader_change_and_a_rekey(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_entities_survive_a_leader_change_and_a_rekey(make_cluster: Callable[[int], ServerGroup]) -> None:
     first_logins_make_one_entity_each(make_cluster(3))
 
 

@@ -23,7 +23,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from tests.integration.harness import SOURCE, LocalCluster, Server
+from tests.integration.harness import SOURCE, Server, ServerGroup
 from tests.polling import wait_for
 from tests.ports import free_ports
 
@@ -87,12 +87,12 @@ def expired_server(tmp_path: Path) -> Iterator[tuple[str, str]]:
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Callable[..., LocalCluster]]:
+def cluster(tmp_path: Path) -> Iterator[Callable[..., ServerGroup]]:
     """Yield a factory for empty clusters, and stop all their processes afterwards."""
-    made: list[LocalCluster] = []
+    made: list[ServerGroup] = []
 
-    def make(tls: tuple[Path, Path] | None = None) -> LocalCluster:
-        made.append(LocalCluster(tmp_path / f"c{len(made)}", tls))
+    def make(tls: tuple[Path, Path] | None = None) -> ServerGroup:
+        made.append(ServerGroup(tmp_path / f"c{len(made)}", tls))
         return made[-1]
 
     yield make
@@ -100,7 +100,7 @@ def cluster(tmp_path: Path) -> Iterator[Callable[..., LocalCluster]]:
         item.close()
 
 
-def prepared(cluster: LocalCluster, node_id: str, stanzas: list[dict[str, Any]]) -> Server:
+def prepared(cluster: ServerGroup, node_id: str, stanzas: list[dict[str, Any]]) -> Server:
     """Return a server with `retry_join` stanzas that has not been started."""
     server = cluster.servers[node_id] = Server(cluster.folder / node_id, node_id, None, cluster.tls)
     config = json.loads(server.config.read_text())
@@ -133,7 +133,7 @@ def endpoint(server: Server) -> str:
     return server.address.partition("://")[2]
 
 
-def found(cluster: LocalCluster, server: Server) -> None:
+def found(cluster: ServerGroup, server: Server) -> None:
     """Wait until the server holds a join challenge, then unseal it so that it becomes a member."""
     challenged(server)
     cluster.unseal(server)
@@ -141,7 +141,7 @@ def found(cluster: LocalCluster, server: Server) -> None:
     assert status(server) == NOT_PENDING
 
 
-def founded(cluster: LocalCluster, server: Server) -> None:
+def founded(cluster: ServerGroup, server: Server) -> None:
     """Initialise the cluster on `server`."""
     answer = server.post("sys/init", {"secret_shares": 3, "secret_threshold": 2})
     cluster.keys, cluster.token = answer.json["keys"], answer.json["root_token"]
@@ -150,7 +150,7 @@ def founded(cluster: LocalCluster, server: Server) -> None:
     cluster.unseal(server)
 
 
-def test_retry_until_a_leader_comes_up(tmp_path: Path, cluster: Callable[..., LocalCluster]) -> None:
+def test_retry_until_a_leader_comes_up(tmp_path: Path, cluster: Callable[..., ServerGroup]) -> None:
     tls = certificate(tmp_path, 20)
     group = cluster(tls)
     first, second = group.add("n1"), group.add("n2")
@@ -174,7 +174,7 @@ def test_retry_until_a_leader_comes_up(tmp_path: Path, cluster: Callable[..., Lo
         assert status(server) == NOT_PENDING
 
 
-def test_stanzas_of_which_one_is_dead(tmp_path: Path, cluster: Callable[..., LocalCluster]) -> None:
+def test_stanzas_of_which_one_is_dead(tmp_path: Path, cluster: Callable[..., ServerGroup]) -> None:
     """One has its certificate inline, the other in a file; both are asked at once, and one is enough."""
     tls = certificate(tmp_path, 20)
     group = cluster(tls)
@@ -197,7 +197,7 @@ def test_stanzas_of_which_one_is_dead(tmp_path: Path, cluster: Callable[..., Loc
         group.wait_voters(voters)  # one change of members at a time
 
 
-def test_a_leader_that_dies_between_the_phases(cluster: Callable[..., LocalCluster]) -> None:
+def test_a_leader_that_dies_between_the_phases(cluster: Callable[..., ServerGroup]) -> None:
     """The unseal keys are entered once, while there is no leader. retry_join completes the join."""
     group = cluster()
     group.build(3)
@@ -210,7 +210,7 @@ def test_a_leader_that_dies_between_the_phases(cluster: Callable[..., LocalClust
     assert group.configuration()["n4"]["voter"] in (True, False)
 
 
-def test_a_node_id_can_be_reused_once_its_member_is_gone(cluster: Callable[..., LocalCluster]) -> None:
+def test_a_node_id_can_be_reused_once_its_member_is_gone(cluster: Callable[..., ServerGroup]) -> None:
     group = cluster()
     group.build(3)
     leader = group.leader()
@@ -230,7 +230,7 @@ def test_a_node_id_can_be_reused_once_its_member_is_gone(cluster: Callable[..., 
 
 @pytest.mark.parametrize("removed", [True, False])
 def test_a_replaced_server_cannot_return_under_its_old_name(
-    cluster: Callable[..., LocalCluster], removed: bool
+    cluster: Callable[..., ServerGroup], removed: bool
 ) -> None:
     """If only names were compared, the returning machine would count towards a quorum without having its successor's
     writes.
@@ -273,7 +273,7 @@ def test_a_replaced_server_cannot_return_under_its_old_name(
     assert group.configuration()[member.node_id]["address"] == address
 
 
-def test_a_clone_of_a_running_server_is_rejected(cluster: Callable[..., LocalCluster]) -> None:
+def test_a_clone_of_a_running_server_is_rejected(cluster: Callable[..., ServerGroup]) -> None:
     """If a clone could vote and acknowledge under the same name, acknowledged writes could be lost at the next
     election.
     """
@@ -342,7 +342,7 @@ def package(tmp_path: Path) -> dict[str, str]:
 
 
 def test_leader_address_and_auto_join_together(
-    tmp_path: Path, cluster: Callable[..., LocalCluster], package: dict[str, str]
+    tmp_path: Path, cluster: Callable[..., ServerGroup], package: dict[str, str]
 ) -> None:
     group = cluster()
     first = group.add("n1")
@@ -385,7 +385,7 @@ def test_leader_address_and_auto_join_together(
 
 
 def test_a_join_through_untrusted_tls_says_why_in_the_log(
-    tmp_path: Path, cluster: Callable[..., LocalCluster], expired_server: tuple[str, str]
+    tmp_path: Path, cluster: Callable[..., ServerGroup], expired_server: tuple[str, str]
 ) -> None:
     address, expired = expired_server
     good, foreign = certificate(tmp_path, 20), certificate(tmp_path / "other", 20)

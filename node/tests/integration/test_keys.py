@@ -12,13 +12,13 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.test_cluster import put, value_of
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
 class Client(threading.Thread):
@@ -41,11 +41,11 @@ class Client(threading.Thread):
                 self.failures.append((self.done, wrote.status, wrote.body, read.status, read.body))
 
 
-def term(cluster: LocalCluster) -> int:
+def term(cluster: ServerGroup) -> int:
     return int(cluster.leader().get("sys/key-status").data["term"])
 
 
-def lead(cluster: LocalCluster, server: Server) -> None:
+def lead(cluster: ServerGroup, server: Server) -> None:
     """Move leadership until `server` is the leader."""
     while cluster.leader() is not server:
         assert cluster.leader().post("sys/step-down").status == 204
@@ -103,7 +103,7 @@ def test_a_restore_ends_with_a_new_data_key(make_cluster: Make) -> None:
         assert [value_of(server, "a") for server in cluster.servers.values()] == ["1"] * 3, number
 
 
-def rekey(cluster: LocalCluster, server: Server, shares: int = 5, *, verify: bool = False) -> tuple[list[str], str]:
+def rekey(cluster: ServerGroup, server: Server, shares: int = 5, *, verify: bool = False) -> tuple[list[str], str]:
     """Rekey, and return the new unseal keys and the verification nonce."""
     body = {"secret_shares": shares, "secret_threshold": 3, "require_verification": verify}
     answer = server.post("sys/rotate/root/init", body)

@@ -17,7 +17,7 @@ from holdfast.core.request import AuthRequirement, BodyFormat
 from holdfast.core.router import Route
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Operation
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 
 pytestmark = pytest.mark.slow
 
@@ -63,7 +63,7 @@ def attempts(server: Server) -> Iterator[None]:
         yield
 
 
-def test_long_request_lines_and_headers(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_long_request_lines_and_headers(make_cluster: Callable[[int], ServerGroup]) -> None:
     """Send each request with and without a token, and twice, because a single stall may be the machine's fault."""
     cluster = make_cluster(1)
     cluster.mount()
@@ -107,7 +107,7 @@ def rows() -> list[Route]:
 
 
 @pytest.mark.parametrize("stranger", [True, False])
-def test_every_field_of_a_body(make_cluster: Callable[[int], LocalCluster], stranger: bool) -> None:
+def test_every_field_of_a_body(make_cluster: Callable[[int], ServerGroup], stranger: bool) -> None:
     cluster = make_cluster(1)
     cluster.mount()
     server = cluster.leader()
@@ -130,7 +130,7 @@ MEGABYTES = "//a-\n" * 600_000
 BY_STRANGERS = 800_000  # characters; their bodies may have 1 MiB
 
 
-def test_megabytes_in_every_field(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_megabytes_in_every_field(make_cluster: Callable[[int], ServerGroup]) -> None:
     """Such fields are refused by length before they are inspected, because policies match every field against patterns."""
     cluster = make_cluster(1)
     cluster.mount()
@@ -165,7 +165,7 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], LocalCluster]) -
     assert server.get("sys/health").status == 200
 
 
-def test_keys_with_thousands_of_folders(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_keys_with_thousands_of_folders(make_cluster: Callable[[int], ServerGroup]) -> None:
     """Building a string for each parent folder would take a gigabyte for seven keys."""
     server = make_cluster(1).leader()
     for name in "abcdefg":
@@ -174,7 +174,7 @@ def test_keys_with_thousands_of_folders(make_cluster: Callable[[int], LocalClust
         assert len(server.request("SCAN", "cubbyhole/").data["keys"]) == 7
 
 
-def test_versions_of_a_secret(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_versions_of_a_secret(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(1)
     cluster.mount()
     server = cluster.leader()

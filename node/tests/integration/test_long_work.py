@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import LocalCluster
+from tests.integration.harness import ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
 def many(ask: Callable[[int], Any], numbers: Iterable[int]) -> list[Any]:

@@ -12,12 +12,12 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
 def send(server: Server, path: str, body: Any) -> socket.socket:

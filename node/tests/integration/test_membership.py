@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
@@ -17,7 +17,7 @@ RAFT = "sys/storage/raft/"
 
 
 def test_a_leader_that_is_demoted_hands_over_and_a_removed_server_is_forgotten(
-    make_cluster: Callable[[int], LocalCluster],
+    make_cluster: Callable[[int], ServerGroup],
 ) -> None:
     cluster = make_cluster(3)
     old = cluster.leader()
@@ -38,7 +38,7 @@ def test_a_leader_that_is_demoted_hands_over_and_a_removed_server_is_forgotten(
 
 def test_a_node_id_can_be_any_string(tmp_path: Path) -> None:
     """IDs may come from a charm or a rack name, and may be longer than a certificate name is meant to be."""
-    cluster = LocalCluster(tmp_path)
+    cluster = ServerGroup(tmp_path)
     try:
         cluster.build(3, "model-vault/{} (räck 7) " + "x" * 60)
         cluster.mount()
@@ -57,7 +57,7 @@ def test_a_node_id_can_be_any_string(tmp_path: Path) -> None:
         cluster.close()
 
 
-def test_a_join_waiting_for_unseal_keys_does_not_survive_a_restart(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_a_join_waiting_for_unseal_keys_does_not_survive_a_restart(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(1)
     joiner = cluster.add("n2")
 

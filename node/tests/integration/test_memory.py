@@ -19,7 +19,7 @@ from holdfast.seals.shamir import Shamir
 from holdfast.seals.types import UNSEAL_KEYS_KEY, open_root_key
 from holdfast.state.records import decode_entries
 from holdfast.storage.inmem import InmemStorage
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = [
@@ -28,7 +28,7 @@ pytestmark = [
 ]
 
 
-def secrets(cluster: LocalCluster, snapshot: bytes) -> dict[str, bytes]:
+def secrets(cluster: ServerGroup, snapshot: bytes) -> dict[str, bytes]:
     """Derive from the unseal keys and a snapshot every key that an unsealed server holds."""
     with tarfile.open(fileobj=io.BytesIO(snapshot), mode="r:gz") as archive:
         state = archive.extractfile("state.bin")
@@ -67,7 +67,7 @@ def copies(server: Server, wanted: dict[str, bytes]) -> dict[str, int]:
     return found
 
 
-def test_no_key_is_left_after_a_seal(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_no_key_is_left_after_a_seal(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(1)
     server = cluster.leader()
     wanted = secrets(cluster, server.get("sys/storage/raft/snapshot").body)
@@ -84,7 +84,7 @@ def test_no_key_is_left_after_a_seal(make_cluster: Callable[[int], LocalCluster]
         wait_for(lambda: server.get("sys/health").status == 200, "it leads")
 
 
-def test_a_server_cannot_be_dumped(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_a_server_cannot_be_dumped(make_cluster: Callable[[int], ServerGroup]) -> None:
     server = make_cluster(1).leader()
     assert server.process is not None
     folder = Path(f"/proc/{server.process.pid}")

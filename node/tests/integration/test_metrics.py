@@ -18,7 +18,7 @@ import urllib3
 from prometheus_client.parser import text_string_to_metric_families
 
 from tests.certificates import issue
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group
 from tests.polling import wait_for
 from tests.ports import free_ports
@@ -50,11 +50,11 @@ def reader(server: Server) -> str:
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServerGroup]:
     """Yield three TLS servers that have handled some requests. Tests must leave them unsealed."""
     folder = tmp_path_factory.mktemp("metrics")
     issued = issue(folder, "server", ca=True, hours=5)
-    made = LocalCluster(folder, (issued.cert, issued.key))
+    made = ServerGroup(folder, (issued.cert, issued.key))
     try:
         made.build().mount()
         assert made.leader().post("secret/data/hidden-name", {"data": {"v": "hidden-value"}}).status == 200
@@ -65,7 +65,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
         made.close()
 
 
-def test_every_server_reports_its_own_metrics(cluster: LocalCluster) -> None:
+def test_every_server_reports_its_own_metrics(cluster: ServerGroup) -> None:
     leader = cluster.leader()
     token = reader(leader)
     for server in cluster.running():
@@ -86,7 +86,7 @@ def test_every_server_reports_its_own_metrics(cluster: LocalCluster) -> None:
     wait_for(lambda: all(s.get(PROMETHEUS, token=token).status == 403 for s in cluster.running()), "it is refused")
 
 
-def test_hvac_and_formats(cluster: LocalCluster) -> None:
+def test_hvac_and_formats(cluster: ServerGroup) -> None:
     assert cluster.tls is not None
     for server in cluster.running():
         client = hvac.Client(server.address, cluster.token, verify=str(cluster.tls[0]))
@@ -102,7 +102,7 @@ def test_hvac_and_formats(cluster: LocalCluster) -> None:
     assert (unknown.status, unknown.body) == (400, b'metric response format "x" unknown')
 
 
-def test_dashboard_and_alerts_use_only_existing_metrics(cluster: LocalCluster, tmp_path: Path) -> None:
+def test_dashboard_and_alerts_use_only_existing_metrics(cluster: ServerGroup, tmp_path: Path) -> None:
     given = []
     for server in cluster.running():
         text = server.get(PROMETHEUS).body.decode()
@@ -121,13 +121,13 @@ def test_dashboard_and_alerts_use_only_existing_metrics(cluster: LocalCluster, t
     assert done.returncode == 0, done.stdout
 
 
-def test_the_manual_has_every_series(cluster: LocalCluster) -> None:
+def test_the_manual_has_every_series(cluster: ServerGroup) -> None:
     manual = (MONITORING.parent / "docs" / "monitoring.md").read_text()
     for family in text_string_to_metric_families(cluster.leader().get(PROMETHEUS).body.decode()):
         assert family.name.startswith(("vault_route_", "process_")) or f"`{family.name}" in manual
 
 
-def test_failover_and_restart(cluster: LocalCluster) -> None:
+def test_failover_and_restart(cluster: ServerGroup) -> None:
     first = cluster.leader()
     assert scrape(first)[SAVED] == 0
     before = int(time.time())

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import Answer, LocalCluster, Server
+from tests.integration.harness import Answer, Server, ServerGroup
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
@@ -26,7 +26,7 @@ def answered(server: Server, method: str, path: str, body: Any = None, **more: A
     return found
 
 
-def test_changes_survive_a_failover_and_a_restore(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_changes_survive_a_failover_and_a_restore(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()
     standby, other = (server for server in cluster.servers.values() if server is not leader)

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from holdfast.consensus.raft.incarnation import TERMS
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.test_auto_unseal import configure, seal
 from tests.integration.test_cluster import Writer, put, value_of
 from tests.integration.test_keys import rekey
@@ -22,7 +22,7 @@ from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 SNAPSHOT = "sys/storage/raft/snapshot"
 
 
@@ -39,7 +39,7 @@ def refusal(server: Server, *flags: str) -> str:
     return done.stderr
 
 
-def recover(cluster: LocalCluster, server: Server, *flags: str) -> None:
+def recover(cluster: ServerGroup, server: Server, *flags: str) -> None:
     """Make a stopped server the only voter, and wait until it leads."""
     assert report(server, "-force", *flags)["recovered"]
     server.start()
@@ -48,7 +48,7 @@ def recover(cluster: LocalCluster, server: Server, *flags: str) -> None:
     wait_for(lambda: server.get("sys/health").status == 200, "the recovered server leads")
 
 
-def rejoin(cluster: LocalCluster, server: Server, leader: Server) -> None:
+def rejoin(cluster: ServerGroup, server: Server, leader: Server) -> None:
     """Move a stopped server's data aside inside its data directory, as the playbooks do, and join it again."""
     names = [path for path in server.data.iterdir() if not path.name.startswith("before-")]
     aside = server.data / f"before-rejoin-{len(list(server.data.glob('before-*')))}"
@@ -185,7 +185,7 @@ def test_old_members_are_fenced_after_their_names_were_reused(make_cluster: Make
 
 
 def test_a_static_seal_needs_no_keys_after_a_recovery(tmp_path: Path) -> None:
-    cluster = LocalCluster(tmp_path)
+    cluster = ServerGroup(tmp_path)
     try:
         for name in ("n1", "n2"):
             cluster.servers[name] = Server(tmp_path / name, name)

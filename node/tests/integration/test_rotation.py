@@ -10,16 +10,16 @@ from typing import Any
 import pytest
 from cryptography import x509
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.test_cluster import Writer, value_of
 from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
-Make = Callable[[int], LocalCluster]
+Make = Callable[[int], ServerGroup]
 
 
-def tls(cluster: LocalCluster) -> dict[str, Any]:
+def tls(cluster: ServerGroup) -> dict[str, Any]:
     found: dict[str, Any] = cluster.leader().get("sys/storage/raft/tls").data
     return found
 

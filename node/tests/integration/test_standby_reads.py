@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 
 pytestmark = pytest.mark.slow
 
@@ -20,12 +20,12 @@ def here(server: Server, path: str, token: str | None = None) -> int:
     return server.get(path, token=token, headers={"X-Vault-No-Request-Forwarding": "true"}).status
 
 
-def standbys(cluster: LocalCluster) -> list[Server]:
+def standbys(cluster: ServerGroup) -> list[Server]:
     leader = cluster.leader()
     return [server for server in cluster.servers.values() if server is not leader]
 
 
-def test_standbys_answer_what_was_acknowledged_a_moment_before(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_standbys_answer_what_was_acknowledged_a_moment_before(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(3)
     leader, others = cluster.leader(), standbys(cluster)
     for number in range(100):
@@ -45,7 +45,7 @@ def test_standbys_answer_what_was_acknowledged_a_moment_before(make_cluster: Cal
         assert [here(server, "kv0/a", token) for server in others] == [403, 403]
 
 
-def test_an_earlier_version_in_the_same_cluster(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_an_earlier_version_in_the_same_cluster(make_cluster: Callable[[int], ServerGroup]) -> None:
     """A standby of this version serves reads only if the leader's version supports them."""
     cluster = make_cluster(3)
     cluster.mount()

@@ -11,14 +11,14 @@ from pathlib import Path
 import pytest
 
 import holdfast
-from tests.integration.harness import Answer, LocalCluster, Server
+from tests.integration.harness import Answer, Server, ServerGroup
 
 FILES = Path(holdfast.__file__).parent / "ui"
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
-    cluster = LocalCluster(tmp_path_factory.mktemp("ui"), settings={"ui": True})
+    cluster = ServerGroup(tmp_path_factory.mktemp("ui"), settings={"ui": True})
     yield cluster.add("n1")
     cluster.close()
 

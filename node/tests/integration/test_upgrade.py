@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from holdfast.consensus.types import FORMAT
-from tests.integration.harness import LocalCluster, Server
+from tests.integration.harness import Server, ServerGroup
 from tests.integration.test_cluster import Writer, value_of
 from tests.polling import wait_for
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 NEXT = "tests.integration.next_version"
 
 
-def switch(cluster: LocalCluster, server: Server, module: str) -> None:
+def switch(cluster: ServerGroup, server: Server, module: str) -> None:
     """Restart one server with another version, and wait until it is safe to restart the next."""
     assert server.stop() == 0
     server.program = [sys.executable, "-m", module]
@@ -34,7 +34,7 @@ def switch(cluster: LocalCluster, server: Server, module: str) -> None:
     )
 
 
-def formats(cluster: LocalCluster) -> dict[str, Any]:
+def formats(cluster: ServerGroup) -> dict[str, Any]:
     answer = cluster.leader().get("sys/storage/raft/upgrade")
     return answer.data or {"servers": dict.fromkeys(cluster.servers, 0)}
 
@@ -61,7 +61,7 @@ def contents(folder: Path) -> dict[str, str]:
     return {str(p): hashlib.sha256(p.read_bytes()).hexdigest() for p in sorted(folder.rglob("*")) if p.is_file()}
 
 
-def test_upgrade_rollback_and_second_upgrade(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_upgrade_rollback_and_second_upgrade(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(3)
     cluster.mount()
     writer = Writer(cluster, "w")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Builders for a Shamir seal, a new cluster's state and its snapshot, in the layout of OpenBao or holdfast.
 
-The entry names come from real snapshots. tests/playbooks/test_stored_keys.py compares them with those of running servers.
+The entry names come from real snapshots. tests/servers/test_stored_keys.py compares them with those of running servers.
 """
 
 from __future__ import annotations

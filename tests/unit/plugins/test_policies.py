@@ -33,7 +33,7 @@ OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delet
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
 # These requests may be denied. They only check that a server responds, or look at token renewal, which the default policy allows.
 NEEDLESS = {("sys/mounts", "read"), ("auth/token/lookup-self", "read")}
-# The scheduled job runs on the hosts. tests/playbooks/test_scheduled_job.py tries these permissions with real servers.
+# The scheduled job runs on the hosts. tests/servers/test_scheduled_job.py tries these permissions with real servers.
 OF_THE_JOB = {
     *(("holdfast/snapshot", capability) for capability in ("create", "read", "update", "delete")),
     ("auth/token/lookup-self", "read"),

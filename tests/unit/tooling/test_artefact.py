@@ -11,7 +11,8 @@ import tarfile
 import pytest
 from framework import ROOT
 
-from tools.release.artefact import build, names_for_tests
+from tools import checkout
+from tools.release.artefact import build
 
 pytestmark = pytest.mark.slow
 LINK = re.compile(r"\]\((?!https?://|#)([^)#]+)")
@@ -33,7 +34,7 @@ BELONGS = {
 
 @pytest.fixture(scope="module")
 def packed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, bytes]:
-    return content(build(ROOT, tmp_path_factory.mktemp("artefact"), names=names_for_tests()))
+    return content(build(ROOT, tmp_path_factory.mktemp("artefact"), names=checkout.files(tracked=True)))
 
 
 def content(artefact: pathlib.Path) -> dict[str, bytes]:
@@ -83,5 +84,5 @@ def test_nothing_is_packed_that_only_a_checkout_can_use(packed: dict[str, bytes]
 
 
 def test_the_server_source_is_packed_without_its_tests(packed: dict[str, bytes]) -> None:
-    source = [name for name in names_for_tests() if name.startswith(("node/src/", "node/pyproject.toml"))]
+    source = [name for name in checkout.files(tracked=True) if name.startswith(("node/src/", "node/pyproject.toml"))]
     assert {name for name in packed if name.startswith("node/")} == set(source)

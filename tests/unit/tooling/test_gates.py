@@ -334,7 +334,12 @@ def test_the_parts_that_cover_a_file(path, covering):
 @pytest.mark.parametrize(
     ("source", "path", "depends"),
     [
-        ("playbooks/test_joining", "tests/framework/new.py", True),
+        ("playbooks/test_joining", "tests/framework/processes.py", True),
+        ("playbooks/test_joining", "tests/framework/startup/sitecustomize.py", True),
+        ("playbooks/test_joining", "tests/framework/oidc_provider.py", False),
+        ("playbooks/test_joining", "node/tests/sim/world.py", False),
+        ("playbooks/test_joining", "tests/corrected.txt", False),
+        ("playbooks/test_switching", "tests/released/versions.py", True),
         ("playbooks/test_joining", "tests/servers/conftest.py", True),
         ("playbooks/test_joining", "tests/playbooks/data.yml", True),
         ("playbooks/test_joining", "tools/checkout.py", True),

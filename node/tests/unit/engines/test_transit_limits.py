@@ -234,3 +234,12 @@ async def test_disable_upsert(transit: Mounted) -> None:
     await transit.write("config/keys", disable_upsert=True)
     await transit.write("encrypt/app", plaintext=DATA)
     assert "not found" in await transit.refusal("encrypt/other", plaintext=DATA)
+
+
+@pytest.mark.parametrize(("limit", "status"), [(4, 400), (5, 204)])
+async def test_archived_versions_of_a_backup(transit: Mounted, monkeypatch, limit: int, status: int) -> None:
+    """The policy has one version, and the archive has four and an empty first entry."""
+    await create_four_versions(transit, exportable=True, allow_plaintext_backup=True, min_decryption_version=4)
+    backup = await transit.read("backup/app")
+    monkeypatch.setattr("holdfast.engines.transit.management._MAX_VERSIONS", limit)
+    assert await transit.status("POST", "restore/copy", **backup) == status

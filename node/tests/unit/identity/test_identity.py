@@ -483,9 +483,10 @@ async def test_entities_share_the_rules_that_have_no_template(cluster: Any) -> N
         tracemalloc.stop()
 
 
-async def test_a_large_group_changes_in_small_transactions(cluster: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("count", [4 * MAX_KEYS, pytest.param(10_000, marks=pytest.mark.slow)])
+async def test_a_large_group_changes_in_small_transactions(cluster, monkeypatch, count):
     site, store = await Site(cluster).build(), cluster.core.unsealed().identities
-    entities = [Entity() for _ in range(4 * MAX_KEYS)]
+    entities = [Entity() for _ in range(count)]
 
     async def fill(change: Any) -> None:
         for entity in entities:

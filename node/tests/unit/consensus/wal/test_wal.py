@@ -123,9 +123,10 @@ def opened(seed: int) -> tuple[SimDisk, writer.Wal]:
     return disk, replay.recover(disk, SEGMENT)[0]
 
 
-def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced() -> None:
+@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 12), marks=pytest.mark.slow)])
+def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced(seeds: range) -> None:
     tried = 0
-    for seed in range(4):
+    for seed in seeds:
         disk, log = opened(seed)
         before = disk.calls
         Workload(seed).run(log, 40)
@@ -144,7 +145,7 @@ def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced() -> No
                 assert contents_of(recovered) in allowed, (seed, point, luck)
                 assert (recovered.cluster_id, recovered.node_id) == ("cl", "n1")
                 tried += 1
-    assert tried > 500
+    assert tried > 125 * len(seeds)
 
 
 def test_a_second_power_cut_during_and_after_recovery() -> None:
