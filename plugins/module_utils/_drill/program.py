@@ -47,8 +47,8 @@ def executable(server: Installation) -> str:
 
 def product(module: AnsibleModule, program: str) -> tuple[Product, str]:
     """Return the product and version of an executable. Raise Refused if it does not tell them."""
-    # Some releases of Vault create a directory in HOME and start a D-Bus daemon with every command.
-    quiet = {"HOME": os.devnull, "DBUS_SESSION_BUS_ADDRESS": os.devnull}
+    # Some releases of Vault create directories in HOME and TMPDIR, and start a D-Bus daemon with every command.
+    quiet = {"HOME": os.devnull, "TMPDIR": os.devnull, "DBUS_SESSION_BUS_ADDRESS": os.devnull}
     _status, output, error = module.run_command([program, "version"], environ_update=quiet)
     found = re.search(r"(?m)^(\w+) v(\d\S+)", output)
     if not found or found[1] not in KINDS:

@@ -296,3 +296,14 @@ def test_an_unknown_program_is_refused(output):
     assert product("OpenBao v2.6.2 (abc)")[1] == "2.6.2"
     with pytest.raises(Refused, match="does not tell its version"):
         product(output)
+
+
+def test_asking_for_the_version_leaves_no_temporary_directory(tmp_path):
+    def vault(_command, environ_update):
+        temporary = tmp_path / environ_update.get("TMPDIR", ".")
+        if temporary.is_dir():
+            (temporary / "library").mkdir()
+        return 0, "Vault v2.0.1", ""
+
+    assert program.product(types.SimpleNamespace(run_command=vault), "vault")[1] == "2.0.1"
+    assert not list(tmp_path.iterdir())
