@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import shutil
-import socket
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -14,6 +13,7 @@ import pytest
 from holdfast.discovery.registry import provider
 from holdfast.discovery.types import DiscoveryError
 from tests.polling import eventually
+from tests.ports import free_ports
 from tests.unit.discovery.test_srv import SETTINGS, resolver  # noqa: F401
 
 
@@ -23,9 +23,7 @@ def dnsmasq(tmp_path: Path) -> Iterator[int]:
     program = shutil.which("dnsmasq", path="/usr/sbin:/usr/local/sbin:/usr/bin:/usr/local/bin")
     if program is None:
         pytest.skip("dnsmasq is not installed: apt install dnsmasq-base")
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
+    (port,) = free_ports(1)  # dnsmasq also binds it for TCP, where an ephemeral port may be in use.
     records = ["a.example.test,8300,20,5", "b.example.test,8200,10,1", "c.example.test,8200,10,9"]
     process = subprocess.Popen(
         [
