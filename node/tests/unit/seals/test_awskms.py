@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import importlib.util
+import threading
 from pathlib import Path
 from typing import Any
 
@@ -134,9 +135,14 @@ async def test_kms_failures_raise_seal_unavailable(kms: Kms, seal: Seal, failure
 
 
 async def test_a_timeout_raises_seal_unavailable(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) -> None:
+    test_ended = threading.Event()
+    monkeypatch.setattr(kms, "encrypt", lambda **_: test_ended.wait())
     monkeypatch.setattr(awskms, "_CALL_TIMEOUT_S", 0.0)
-    with pytest.raises(SealUnavailable, match=f"{ENDPOINT} did not respond within 0 s"):
-        await seal.wrap(b"x")
+    try:
+        with pytest.raises(SealUnavailable, match=f"{ENDPOINT} did not respond within 0 s"):
+            await seal.wrap(b"x")
+    finally:
+        test_ended.set()
 
 
 async def test_values_from_another_seal_are_refused(kms: Kms, seal: Seal) -> None:
