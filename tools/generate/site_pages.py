@@ -163,6 +163,7 @@ def copy_sources(source: pathlib.Path) -> None:
         (source / name).write_text(text)
     for part, pages in NAVIGATION.items():
         add_toctree(source / "README.md", f":caption: {part}", pages)
+    add_toctree(source / "docs" / "testing.md", "", ["../tests/released/README"])
     add_toctree(source / "docs" / "decisions" / "README.md", ":glob:", ["0*"])
 
 
