@@ -104,7 +104,7 @@ class Shared:
 
         The election does not consider storage health, and another server may still have access.
         """
-        ha, good = self.high_availability, 0.0
+        ha, good = self.high_availability, time.monotonic()
         while True:
             await asyncio.sleep(_CHECK_INTERVAL_S)
             why = await self._check_storage() if ha.is_leader() else ""
