@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import logging
+import threading
 import time
 import zlib
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -33,6 +35,7 @@ from tests.pocket import PocketSettings
 
 LOGGER = logging.getLogger("holdfast.test")
 NOW = 1_900_000_000  # The Unix time of `frozen_clocks`.
+_LONGEST_STEP_S = 0.004  # The most that `steady_clock` advances between two readings.
 
 
 _VERBS = {
@@ -287,3 +290,34 @@ def frozen_clocks(clocks: Clocks, monkeypatch: pytest.MonkeyPatch) -> Clocks:
     """Stop the wall clock at NOW, so that lifetimes are exact. Set `passed` to move it."""
     monkeypatch.setattr(time, "time", lambda: NOW + clocks.passed)
     return clocks
+
+
+@pytest.fixture
+async def steady_clock() -> AsyncIterator[None]:
+    """Hide stalls of this process from `time.monotonic`, and so from the event loop's timers.
+
+    Use it where something must happen within a short timeout or sleep. Code that blocks the loop is hidden too, so
+    do not use it to test speed. Raft's own clock is not affected.
+    """
+    real_clock, lock = time.monotonic, threading.RLock()
+    steady_time = last_reading = real_clock()
+
+    def monotonic() -> float:
+        nonlocal steady_time, last_reading
+        with lock:
+            reading = real_clock()
+            steady_time += min(reading - last_reading, _LONGEST_STEP_S)
+            last_reading = reading
+            return steady_time
+
+    def tick() -> None:
+        """Wake the loop, so that idle time does not look like a stall."""
+        nonlocal timer
+        timer = loop.call_later(_LONGEST_STEP_S / 2, tick)
+
+    loop = asyncio.get_running_loop()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(time, "monotonic", monotonic)
+        timer = loop.call_soon(tick)
+        yield
+        timer.cancel()

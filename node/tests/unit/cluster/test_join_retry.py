@@ -108,6 +108,7 @@ async def test_a_refusal_is_classified_when_the_server_is_trusted(new_node: NewN
     await node.core.shutdown()
 
 
+@pytest.mark.usefixtures("steady_clock")
 async def test_there_is_one_loop_for_the_last_retry_and_the_stanzas(new_node: NewNode) -> None:
     node = new_node("raft2")
     async with refusing(503, "x") as stanza, refusing(503, "x") as first, refusing(503, "x") as second:
@@ -330,10 +331,12 @@ async def test_servers_in_every_state_report_their_join_status(cluster: Any, new
         await node.core.shutdown()
 
 
-def slow(node: Any) -> Server:
-    """Serve `node` over HTTP with a delay, so that it responds after any other server."""
+def slow(node: Any, release: asyncio.Event | None = None) -> Server:
+    """Serve `node` over HTTP with a delay, so that it responds after any other server, and not before `release`."""
 
     async def answer(asked: str, body: dict[str, Any]) -> tuple[int, Any, dict[str, str]]:
+        if release is not None:
+            await release.wait()
         await asyncio.sleep(0.05)
         return *(await node.call("PUT", asked, body, token="")), {}
 
@@ -360,9 +363,11 @@ async def test_a_challenge_that_the_unseal_keys_cannot_decrypt_is_replaced(clust
     wrong, node = new_node("raft1"), new_node("raft2")
     await wrong.init(1, 1)
     await wrong.unseal()
-    async with slow(cluster) as server, serving(wrong) as other:
+    release = asyncio.Event()
+    async with slow(cluster, release) as server, serving(wrong) as other:
         node.core.keep_joining([parse({"leader_api_addr": url}) for url in (server.url, other.url)])
         await eventually(lambda: node.core.joining() == other.url)
+        release.set()
         status, body = await node.call("PUT", "sys/unseal", {"key": cluster.keys[0]})
         assert (status, "error decrypting challenge" in body["errors"][0]) == (400, True)
         await eventually(lambda: node.core.joining() == server.url)

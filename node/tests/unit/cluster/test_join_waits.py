@@ -170,7 +170,8 @@ async def test_retry_join_logs_each_reason_once_and_yields_to_init(
     monkeypatch.setattr("holdfast.cluster.joiner._RETRY_DELAY_S", 0.01)
     node = new_node("raft1")
     node.core.keep_joining([parse({"leader_api_addr": "http://127.0.0.1:1"}), parse({"leader_api_addr": "nonsense"})])
-    await asyncio.sleep(0.2)
+    await eventually(lambda: "join failed, trying again" in caplog.messages)
+    await asyncio.sleep(0.2)  # Further attempts fail for the same reasons.
     await asyncio.wait_for(node.init(1, 1), 5)
     told = [record for record in caplog.records if record.message == "join failed, trying again"]
     assert len(told) == 1

@@ -146,6 +146,7 @@ async def test_servers_that_fail_or_are_silent(zone: Zone, monkeypatch: pytest.M
         DiscoveryError, match=r"no DNS server responded to the query for _vault\._tcp\.example\.test within 0.2 s"
     ):
         await provider("srv").parse(SETTINGS).addresses()
+    monkeypatch.setattr(srv, "SEARCH_TIMEOUT_S", 60)
     zone.silent.clear()
     zone.failing.add(NAME)
     with pytest.raises(DiscoveryError, match=r"cannot be resolved \(NoNameservers\): check the DNS servers"):

@@ -84,16 +84,19 @@ def test_slow_steps_are_logged_with_their_stack(run: Run) -> None:
 
 
 def test_a_protocol_is_watched_too(run: Run) -> None:
+    received = asyncio.Event()
+
     class Slow(asyncio.Protocol):
         def data_received(self, data: bytes) -> None:
             work_until_seen()
+            received.set()
 
     async def job() -> None:
         loop = asyncio.get_running_loop()
         server = await loop.create_server(Slow, "127.0.0.1", 0)
         _, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
         writer.write(b"x")
-        await asyncio.sleep(0.2)
+        await asyncio.wait_for(received.wait(), 60)
         writer.close()
         server.close()
 

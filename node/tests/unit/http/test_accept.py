@@ -136,6 +136,7 @@ async def test_a_new_connection_is_closed_if_none_can_be_evicted(running: Any, c
     assert len([record for record in caplog.records if "which is the limit" in record.getMessage()]) == 1
 
 
+@pytest.mark.usefixtures("steady_clock")
 async def test_a_client_that_does_not_read_is_evicted(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(protocol, "_STALLED_AFTER_S", 0.1)
     running.core.answer = lambda request: Response(data={"a": "x" * 100_000})
@@ -160,6 +161,7 @@ async def test_a_client_that_does_not_read_is_evicted(running: Any, monkeypatch:
     await given_back(server)
 
 
+@pytest.mark.usefixtures("steady_clock")
 async def test_a_client_that_does_not_finish_its_request_is_evicted(
     running: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -179,6 +181,7 @@ async def test_a_client_that_does_not_finish_its_request_is_evicted(
     await given_back(server)
 
 
+@pytest.mark.usefixtures("steady_clock")
 async def test_a_client_that_does_not_read_its_last_response_is_evicted(
     running: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -268,6 +271,7 @@ async def test_a_connection_that_has_just_been_opened_keeps_its_slot(running: An
     await given_back(server)
 
 
+@pytest.mark.usefixtures("steady_clock")
 async def test_stalled_handshakes_are_evicted(running: Any) -> None:
     server = await serve(running.context.pipeline, 2, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
     try:

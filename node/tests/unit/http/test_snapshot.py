@@ -184,6 +184,7 @@ async def test_snapshots_are_not_wrapped(setup: Any) -> None:
 
 
 @pytest.mark.parametrize("rest", [b"x: " + b"y" * 1000 + b"\r\n", b"10\r\n" + b"x" * 16 + b"\r\n"])
+@pytest.mark.usefixtures("steady_clock")
 async def test_a_refused_upload_does_not_go_on_for_ever(setup: Any, rest: bytes, monkeypatch: Any) -> None:
     monkeypatch.setattr("holdfast.http.protocol.DRAIN", (100, 0.2))
     async with setup() as found:
@@ -376,6 +377,7 @@ async def test_a_download_that_fails_at_once_is_a_500(setup: Any) -> None:
         assert (answer.status, answer.json()) == (500, {"errors": ["raft error when taking snapshot"]})
 
 
+@pytest.mark.usefixtures("steady_clock")
 async def test_one_restore_at_a_time_and_progress(setup: Any) -> None:
     async with setup() as found:
         data = await download(found)

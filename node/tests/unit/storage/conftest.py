@@ -85,7 +85,8 @@ class Group:
 
 
 @pytest.fixture
-async def group(tmp_path: Path) -> AsyncIterator[Group]:
+async def group(tmp_path: Path, steady_clock: None) -> AsyncIterator[Group]:
+    """Yield an empty group. Its servers give each other only a second to respond, hence the steady clock."""
     made = Group(tmp_path)
     yield made
     await made.stop()

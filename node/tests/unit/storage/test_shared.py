@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -93,6 +94,18 @@ async def test_a_leader_that_reads_and_cannot_write_hands_over_and_says_why(
     assert record.fields == {"reason": str(error) if error else "the storage does not respond in time"}
 
 
+async def test_a_failure_of_the_first_check_causes_no_handover(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The grace period begins when the server starts, not when the machine did."""
+    monkeypatch.setattr(shared, "_STEP_DOWN_AFTER_S", time.monotonic())
+    elector = Elector()
+    table = Table("write", Unavailable("away"))
+    storage = shared.Shared("file", table, elector)
+    await storage.start()
+    await eventually(lambda: elector.asked or table.tries >= 3)
+    await storage.stop()
+    assert elector.asked == 0
+
+
 async def test_a_leader_alone_goes_on_trying(caplog: pytest.LogCaptureFixture) -> None:
     elector = Elector()
     elector.alone = True
@@ -104,6 +117,7 @@ async def test_a_leader_alone_goes_on_trying(caplog: pytest.LogCaptureFixture) -
 
 
 @pytest.mark.parametrize("error", [NoSpace("full"), Unavailable("away")])
+@pytest.mark.usefixtures("steady_clock")
 async def test_full_storage_or_another_active_leader_causes_no_handover(error: Exception) -> None:
     elector = Elector()
     elector.leads = isinstance(error, NoSpace)

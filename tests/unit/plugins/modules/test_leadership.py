@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import functools
+import itertools
 import time
 import typing as t
 
@@ -19,6 +21,13 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Fa
 @pytest.fixture
 def cluster(lab: Lab) -> FakeCluster:
     return lab.cluster("n1", "n2", "n3")
+
+
+@pytest.fixture
+def two_polls_for_the_next_leader(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Limit raft_seal's wait by its number of polls, which does not depend on the machine's load."""
+    readings = itertools.count(step=raft_seal.NEXT_LEADER_TIMEOUT_S * 0.4)
+    monkeypatch.setattr(raft_seal, "Waiter", functools.partial(raft_seal.Waiter, clock=lambda: next(readings)))
 
 
 def test_step_down_transfers_leadership(lab: Lab, cluster: FakeCluster) -> None:
@@ -129,13 +138,13 @@ def test_a_hung_server_keeps_no_other_from_being_sealed(lab: Lab, cluster: FakeC
 
 
 @pytest.mark.parametrize("vault", [True, False])
+@pytest.mark.usefixtures("two_polls_for_the_next_leader")
 def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, vault: bool
 ) -> None:
     """This applies to Vault and some OpenBao servers. Sealing the leader makes the next server lead."""
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
-    monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.4)
     cluster.vault = vault
     urls = [lab.nodes[name].url for name in ("n1", "n2", "n3")]
     if vault:
@@ -173,11 +182,11 @@ def test_seal_warns_about_servers_that_unseal_only_on_restart(
         assert len(said) == 2, "nor does it open when it was sealed before"
 
 
+@pytest.mark.usefixtures("two_polls_for_the_next_leader")
 def test_seal_advises_stopping_servers_that_a_restart_would_unseal(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """A restart would not remove the keys from their memory."""
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
-    monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.4)
     cluster.vault = True
     for node in lab.nodes.values():
         node.seal_type = "transit"
@@ -208,7 +217,7 @@ def test_an_upgrade_is_finished_once(lab: Lab, cluster: FakeCluster) -> None:
 
 
 def test_the_cluster_port_gets_a_new_ca(lab: Lab, cluster: FakeCluster) -> None:
-    wish = lab.params(cluster, older_than=1, wait_timeout=1)
+    wish = lab.params(cluster, older_than=1, wait_timeout=30)
     assert run_module(raft_tls.main, wish) == {"changed": False, "authorities": []}, "OpenBao has no such step"
     cluster.holdfast = True
     old = list(cluster.authorities)

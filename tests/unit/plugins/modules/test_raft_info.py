@@ -85,7 +85,7 @@ def test_each_problem_is_reported_once(lab: Lab) -> None:
     lab.nodes["n2"].sealed = True
     assert run(lab.params(cluster))["problems"] == [f"n2 at {lab.nodes['n2'].url} is sealed"]
     lab.nodes["n2"].stop()
-    (problem,) = run(lab.params(cluster, timeout=1))["problems"]
+    (problem,) = run(lab.params(cluster))["problems"]
     assert lab.nodes["n2"].url in problem
     new = lab.node("n4")
     urls = [lab.nodes[name].url for name in ("n1", "n3", "n4")]

@@ -247,6 +247,7 @@ async def test_a_rekey_that_cannot_be_stored_changes_nothing(
 
 
 @pytest.mark.parametrize("arrives", [True, False])
+@pytest.mark.usefixtures("steady_clock")
 async def test_new_keys_are_returned_when_the_commit_outcome_is_unknown(
     leader: Any, monkeypatch: pytest.MonkeyPatch, arrives: bool
 ) -> None:

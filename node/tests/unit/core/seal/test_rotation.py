@@ -193,6 +193,7 @@ async def test_an_idle_standby_picks_up_new_keys(leader: Any, standby: Any, monk
     await eventually(lambda: term(standby) == 2)
 
 
+@pytest.mark.usefixtures("steady_clock")
 async def test_a_key_upgrade_record_stays_until_every_server_has_the_key(
     leader: Any, standby: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
