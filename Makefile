@@ -127,7 +127,7 @@ demo: venv ## Demonstrate building, growing, shrinking, backing up and restoring
 
 .PHONY: lint
 lint: venv ## Run ruff and check the import contracts
-	cd node && ruff check . && lint-imports --no-cache --no-logo
+	cd node && ruff check . && ruff format --check . && lint-imports --no-cache --no-logo
 	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
 	PYTHONPATH=build $(BIN)/lint-imports --no-cache --no-logo
 
@@ -198,7 +198,7 @@ quick: venv ## Lint the files that differ from origin/main and run the fast unit
 	@changed() { git diff --name-only --diff-filter=d "$$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)" -- "$$@"; \
 	    git ls-files --others --exclude-standard -- "$$@"; }; set -e -o pipefail; \
 	  changed '*.py' | xargs -r ruff check; \
-	  changed '*.py' ':!node' | xargs -r ruff format --check; \
+	  changed '*.py' | xargs -r ruff format --check; \
 	  changed '*.yml' | xargs -r yamllint -s; \
 	  changed 'playbooks/*.yml' 'roles/*.yml' 'examples/*.yml' | xargs -r ansible-lint --offline; \
 	  if [ -n "$$(changed 'plugins/*.py')" ]; then ($(TYPES)); fi; \

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Sets up this directory's jobs in AWX or Automation Controller. README.md describes the variables.
-# It needs the collection awx.awx, and CONTROLLER_HOST with CONTROLLER_OAUTH_TOKEN (or user name and password) in the environment.
+# It needs the collection awx.awx, and CONTROLLER_HOST with CONTROLLER_OAUTH_TOKEN (or user name and password) in the
+# environment.
 #
 #   ansible-playbook configure.yml -e @settings.yml
 #
-# All names begin with the same prefix, which includes the organization, because awx.awx finds many objects by their names alone.
+# All names begin with the same prefix, which includes the organization, because awx.awx finds many objects by their
+# names alone.
 - name: Configure AWX
   hosts: localhost
   connection: local
@@ -15,7 +17,8 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     ansible_become: false
     organization: "{{ holdfast_awx_organization | default('Default', true) }}"
-    called: "{{ holdfast_awx_name | default('holdfast' ~ ('' if organization == 'Default' else ' ' ~ organization), true) }}"
+    called: >-
+      {{ holdfast_awx_name | default('holdfast' ~ ('' if organization == 'Default' else ' ' ~ organization), true) }}
     token: "{{ holdfast_awx_token | default('', true) }}"
     ca: "{{ lookup('ansible.builtin.file', holdfast_awx_ca) if holdfast_awx_ca | default('', true) else '' }}"
     image: "{{ holdfast_awx_image | default('', true) }}"
@@ -35,14 +38,16 @@
     - name: Require the repository
       ansible.builtin.assert:
         that: holdfast_awx_repository | default('', true) | length > 0
-        fail_msg: Give the repository with the content of this directory, with -e holdfast_awx_repository=https://…; nothing was changed
+        fail_msg: Give the repository with the content of this directory, with -e holdfast_awx_repository=https://…;
+          nothing was changed
         quiet: true
 
     # AWX replaces what a credential holds as a whole, and shows no token that could be sent again.
     - name: Refuse half a credential
       ansible.builtin.assert:
         that: (holdfast_awx_ca is defined) if token else (not ca)
-        fail_msg: Give holdfast_awx_token and holdfast_awx_ca (empty when the system's CAs do) together, or neither; nothing was changed
+        fail_msg: Give holdfast_awx_token and holdfast_awx_ca (empty when the system's CAs do) together, or neither;
+          nothing was changed
         quiet: true
 
     - name: Refuse two places for the jobs
@@ -53,7 +58,8 @@
 
     - name: Check the switches of the schedules
       ansible.builtin.assert:
-        that: scheduled.values() | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length == 0
+        that: scheduled.values() | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length ==
+          0
         fail_msg: Set holdfast_awx_drill to true or false; nothing was changed
         quiet: true
 
@@ -71,16 +77,18 @@
       ansible.builtin.assert:
         that: matches | int == 1
         fail_msg: >-
-          AWX shows this user {{ matches }} {{ item.0.kind | replace('_', ' ') }} named "{{ item.1 }}", and exactly one is needed.
-          Create or rename it, or correct the name; nothing was changed
+          AWX shows this user {{ matches }} {{ item.0.kind | replace('_', ' ') }} named "{{ item.1 }}", and exactly one
+          is needed. Create or rename it, or correct the name; nothing was changed
         quiet: true
       vars:
-        matches: "{{ lookup('ansible.builtin.vars', 'found_' ~ item.0.kind) | selectattr('name', 'eq', item.1) | length }}"
+        matches: >-
+          {{ lookup('ansible.builtin.vars', 'found_' ~ item.0.kind) | selectattr('name', 'eq', item.1) | length }}
         needed:
           - {kind: credentials, names: "{{ [called ~ ' hosts'] + further_credentials }}"}
           - {kind: instance_groups, names: "{{ [named_group] | select }}"}
           # awx.awx also accepts IDs and named URLs, and checks those itself.
-          - {kind: notification_templates, names: "{{ notifications | map('string') | reject('search', '^[0-9]+$|[+][+]') }}"}
+          - {kind: notification_templates,
+             names: "{{ notifications | map('string') | reject('search', '^[0-9]+$|[+][+]') }}"}
       loop: "{{ needed | subelements('names') }}"
       loop_control:
         label: "{{ item.1 }}"
@@ -119,8 +127,8 @@
       ansible.builtin.assert:
         that: lacking | length < controller_templates | length
         fail_msg: >-
-          The repository has none of the jobs' playbooks. Push the contents of this directory to its root, and run this again;
-          only the project was set up
+          The repository has none of the jobs' playbooks. Push the contents of this directory to its root, and run this
+          again; only the project was set up
         quiet: true
 
     - name: Select the workflows whose jobs exist
@@ -128,7 +136,8 @@
         workflows: "{{ controller_workflows | rejectattr('name', 'in', incomplete) }}"
       vars:
         incomplete: >-
-          {{ controller_workflows | subelements('workflow_nodes') | selectattr('1.unified_job_template.name', 'in', lacking)
+          {{ controller_workflows | subelements('workflow_nodes')
+             | selectattr('1.unified_job_template.name', 'in', lacking)
              | map(attribute='0.name') }}
 
     - name: Register the execution environment
@@ -138,7 +147,8 @@
         image: "{{ image }}"
       when: image is truthy
 
-    # AWX merges this into its default pod, and adds the image and the command. Lists are replaced, so its resource requests are repeated.
+    # AWX merges this into its default pod, and adds the image and the command. Lists are replaced, so its resource
+    # requests are repeated.
     - name: Set up the container group that mounts the volume
       awx.awx.instance_group:
         name: "{{ called }}"
@@ -189,7 +199,8 @@
         label: "{{ item.name }}"
       register: credential_types
 
-    # AWX never shows a token again, so one that is given is sent whenever it is. Without one the jobs find theirs beside the unseal keys.
+    # AWX never shows a token again, so one that is given is sent whenever it is. Without one the jobs find theirs
+    # beside the unseal keys.
     - name: Set up the credential for the cluster
       awx.awx.credential:
         name: "{{ called }} cluster"
@@ -199,17 +210,24 @@
         state: "{{ 'present' if token or ca else 'exists' }}"
       no_log: true
 
-    # The module detaches every credential that it is not given. AWX allows one credential per type, or per ID for Ansible Vault.
+    # The module detaches every credential that it is not given. AWX allows one credential per type, or per ID for
+    # Ansible Vault.
     - name: List the attached credentials, and those that cannot stay beside the wanted ones
       ansible.builtin.set_fact:
-        attached: "{{ found_job_templates | map(attribute='name') | zip(found_job_templates | map(attribute='summary_fields.credentials')) }}"
+        attached: >-
+          {{ found_job_templates | map(attribute='name') | zip(found_job_templates
+          | map(attribute='summary_fields.credentials')) }}
         displaced: >-
           {{ same_type | map(attribute='id') | zip(same_type | map(attribute='inputs.vault_id', default=''))
              | selectattr('1', 'in', vault_ids) | map('first') | list
              + same_type | rejectattr('kind', 'eq', 'vault') | map(attribute='id') | list }}
       vars:
-        wanted: "{{ found_credentials | selectattr('name', 'in', [called ~ ' hosts', called ~ ' cluster'] + further_credentials) }}"
-        types: "{{ wanted | map(attribute='credential_type') | list + credential_types.results | map(attribute='id', default=0) | list }}"
+        wanted: >-
+          {{ found_credentials | selectattr('name', 'in', [called ~ ' hosts', called ~ ' cluster'] +
+          further_credentials) }}
+        types: >-
+          {{ wanted | map(attribute='credential_type') | list + credential_types.results
+          | map(attribute='id', default=0) | list }}
         same_type: "{{ found_credentials | selectattr('credential_type', 'in', types) }}"
         vault_ids: "{{ wanted | selectattr('kind', 'eq', 'vault') | map(attribute='inputs.vault_id', default='') }}"
 
@@ -222,7 +240,8 @@
         playbook: "{{ item.playbook }}"
         inventory: "{{ called }}"
         job_type: "{{ item.job_type }}"
-        credentials: "{{ item.credentials | map('regex_replace', '^holdfast', called) | list + further_credentials + added_in_awx }}"
+        credentials: >-
+          {{ item.credentials | map('regex_replace', '^holdfast', called) | list + further_credentials + added_in_awx }}
         execution_environment: "{{ called if image else omit }}"
         instance_groups: "{{ [instance_group] if instance_group else omit }}"
         prevent_instance_group_fallback: "{{ true if instance_group else omit }}"
@@ -257,15 +276,18 @@
       loop_control:
         label: "{{ item.name }}"
 
-    # One by one, since workflow_job_template reports a change for each approval whenever it runs; and linked apart, since an approval cannot
-    # be made and linked at once.
+    # One by one, since workflow_job_template reports a change for each approval whenever it runs; and linked apart,
+    # since an approval cannot be made and linked at once.
     - name: Set up the workflows' steps
       awx.awx.workflow_job_template_node:
         workflow_job_template: "{{ item.0.name | regex_replace('^holdfast', called) }}"
         organization: "{{ organization }}"
         identifier: "{{ item.1.identifier }}"
-        unified_job_template: "{{ omit if asked else item.1.unified_job_template.name | regex_replace('^holdfast', called) }}"
-        approval_node: "{{ {'name': item.1.unified_job_template.name, 'timeout': item.1.unified_job_template.timeout} if asked else omit }}"
+        unified_job_template: >-
+          {{ omit if asked else item.1.unified_job_template.name | regex_replace('^holdfast', called) }}
+        approval_node: >-
+          {{ {'name': item.1.unified_job_template.name, 'timeout': item.1.unified_job_template.timeout} if asked
+          else omit }}
       vars:
         asked: "{{ item.1.unified_job_template.type == 'workflow_approval' }}"
       loop: "{{ workflows | subelements('workflow_nodes') }}"
@@ -299,31 +321,35 @@
       vars:
         # Only the names are shown, because the values may be secrets.
         in_all: >-
-          {{ found_inventories | map(attribute='variables') | join(' ') | regex_findall('(holdfast_[a-z0-9_]+)"? *:') | unique }}
+          {{ found_inventories | map(attribute='variables') | join(' ') | regex_findall('(holdfast_[a-z0-9_]+)"? *:')
+          | unique }}
         checks:
           - name: image
             applies: "{{ not image }}"
             text: >-
-              holdfast_awx_image is not set. Jobs without an execution environment run in AWX's default image, which the collection does
-              not support. Build execution-environment.yml, and set the variable to that image.
+              holdfast_awx_image is not set. Jobs without an execution environment run in AWX's default image, which the
+              collection does not support. Build execution-environment.yml, and set the variable to that image.
           - name: volume
             applies: "{{ not instance_group }}"
             text: >-
-              Neither holdfast_awx_volume_claim nor holdfast_awx_instance_group is set. If you expose holdfast_home as a path on shared
-              nodes, every job of every organization there can read the unseal keys. Set one of the two variables.
+              Neither holdfast_awx_volume_claim nor holdfast_awx_instance_group is set. If you expose holdfast_home as a
+              path on shared nodes, every job of every organization there can read the unseal keys. Set one of the two
+              variables.
           - name: notifications
             applies: "{{ not notifications }}"
-            text: holdfast_awx_notify is empty, so a scheduled job may fail unnoticed. Set it to the names of your notification templates.
+            text: holdfast_awx_notify is empty, so a scheduled job may fail unnoticed. Set it to the names of your
+              notification templates.
           - name: variables
             applies: "{{ in_all | length > 0 }}"
             text: >-
-              The group all has {{ in_all | join(', ') }}. AWX keeps that group's variables after you delete them in git.
-              Move them to the cluster's group, and delete them from the variables of the inventory "{{ called }}" in AWX.
+              The group all has {{ in_all | join(', ') }}. AWX keeps that group's variables after you delete them in
+              git. Move them to the cluster's group, and delete them from the variables of the inventory "{{ called }}"
+              in AWX.
           - name: playbooks
             applies: "{{ lacking | length > 0 }}"
             text: >-
-              The repository lacks the playbooks of {{ lacking | join(', ') }}. These jobs, their schedules and their workflows were
-              skipped. Push the current contents of this directory, and run this again.
+              The repository lacks the playbooks of {{ lacking | join(', ') }}. These jobs, their schedules and their
+              workflows were skipped. Push the current contents of this directory, and run this again.
       loop: "{{ checks | selectattr('applies') }}"
       loop_control:
         label: "{{ item.name }}"

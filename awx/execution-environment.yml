@@ -16,7 +16,8 @@ dependencies:
     package_pip: ansible-core==2.18.19
   ansible_runner:
     package_pip: ansible-runner==2.4.3
-  # Jobs get the collection only from this image. To install it from git, use name: git+URL, type: git, and a tag or commit as the version.
+  # Jobs get the collection only from this image. To install it from git, use name: git+URL, type: git, and a tag or
+  # commit as the version.
   galaxy:
     collections:
       - name: holdfast.raft
@@ -29,7 +30,7 @@ dependencies:
 additional_build_steps:
   append_base:
     - >-
-      RUN dnf install -y "https://download.postgresql.org/pub/repos/yum/reporpms/EL-9-$(uname -m)/pgdg-redhat-repo-latest.noarch.rpm"
-      && dnf module disable -y postgresql
+      RUN dnf install -y "https://download.postgresql.org/pub/repos/yum/reporpms/EL-9-$(uname
+      -m)/pgdg-redhat-repo-latest.noarch.rpm" && dnf module disable -y postgresql
   prepend_galaxy:
     - RUN dnf install -y git-core  # for a collection that comes from git

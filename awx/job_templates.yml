@@ -2,10 +2,12 @@
 # Written by tools/generate/awx_jobs.py.
 ---
 # In the form of infra.aap_configuration (controller_templates); the keys are options of awx.awx.job_template.
-# A job is never sliced, since it reads the whole cluster. AWX keeps apart only the jobs of one template (allow_simultaneous).
+# A job is never sliced, since it reads the whole cluster.
+# AWX keeps apart only the jobs of one template (allow_simultaneous).
 controller_templates:
   - name: holdfast - build
-    description: Build the cluster of the inventory, or bring it to the state that the inventory describes.
+    description: Build the cluster of the inventory, or bring it to the state that the inventory
+      describes.
     playbook: build.yml
     project: holdfast
     inventory: holdfast
@@ -57,7 +59,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 600
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/configure.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/configure.json'') | from_json
+      }}'
   - name: holdfast - unseal
     description: Unseal the servers that a reboot has left sealed.
     playbook: unseal.yml
@@ -129,9 +132,11 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 7200
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rolling_restart.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rolling_restart.json'') | from_json
+      }}'
   - name: holdfast - upgrade
-    description: Save a snapshot, and bring all servers to the version of the collection, one by one.
+    description: Save a snapshot, and bring all servers to the version of the collection, one
+      by one.
     playbook: upgrade.yml
     project: holdfast
     inventory: holdfast
@@ -147,7 +152,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 3600
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/upgrade.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/upgrade.json'') | from_json
+      }}'
   - name: holdfast - snapshot
     description: Save a snapshot.
     playbook: snapshot.yml
@@ -165,9 +171,11 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 1800
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/snapshot.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/snapshot.json'') | from_json
+      }}'
   - name: holdfast - snapshot schedule
-    description: Install the timers of holdfast_snapshot_schedule, and replace their tokens if necessary.
+    description: Install the timers of holdfast_snapshot_schedule, and replace their tokens
+      if necessary.
     playbook: snapshot_schedule.yml
     project: holdfast
     inventory: holdfast
@@ -185,7 +193,8 @@ controller_templates:
     survey_enabled: false
     survey_spec: {}
   - name: holdfast - drill
-    description: Restore the newest snapshot in a sandbox, read every secret, and rehearse a pending upgrade.
+    description: Restore the newest snapshot in a sandbox, read every secret, and rehearse a
+      pending upgrade.
     playbook: drill.yml
     project: holdfast
     inventory: holdfast
@@ -203,7 +212,8 @@ controller_templates:
     survey_enabled: false
     survey_spec: {}
   - name: holdfast - recover secrets
-    description: Copy deleted secrets, KV mounts or policies from a snapshot into the running cluster.
+    description: Copy deleted secrets, KV mounts or policies from a snapshot into the running
+      cluster.
     playbook: recover_secrets.yml
     project: holdfast
     inventory: holdfast
@@ -219,7 +229,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 7200
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json
+      }}'
   - name: holdfast - compare secrets
     description: Show what recover secrets would copy, without changing anything.
     playbook: recover_secrets.yml
@@ -237,7 +248,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 7200
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json
+      }}'
   - name: holdfast - restore
     description: Replace the cluster's data with that of a snapshot.
     playbook: restore.yml
@@ -255,7 +267,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 3600
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/restore.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/restore.json'') | from_json
+      }}'
   - name: holdfast - recover quorum
     description: Recover from quorum loss with the data of one surviving server.
     playbook: recover_quorum.yml
@@ -273,7 +286,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 3600
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json
+      }}'
   - name: holdfast - recovery plan
     description: Show the survivors of a quorum loss, without changing anything.
     playbook: recover_quorum.yml
@@ -291,7 +305,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 1800
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json
+      }}'
   - name: holdfast - migrate
     description: Move another cluster's data into this empty one, and stop the other cluster.
     playbook: migrate.yml
@@ -309,7 +324,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 7200
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json
+      }}'
   - name: holdfast - migration plan
     description: Show what a migration would move, without changing anything.
     playbook: migrate.yml
@@ -327,9 +343,11 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 1800
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json
+      }}'
   - name: holdfast - seal
-    description: Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.
+    description: Seal all servers at once, after a break-in. Nobody can read their data until
+      they are unsealed.
     playbook: seal.yml
     project: holdfast
     inventory: holdfast
@@ -347,7 +365,8 @@ controller_templates:
     survey_enabled: false
     survey_spec: {}
   - name: holdfast - rekey
-    description: Replace the unseal keys and the data key, for example after a key holder has left.
+    description: Replace the unseal keys and the data key, for example after a key holder has
+      left.
     playbook: rekey.yml
     project: holdfast
     inventory: holdfast
@@ -383,7 +402,8 @@ controller_templates:
     survey_enabled: false
     survey_spec: {}
   - name: holdfast - rotate certificates
-    description: Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes to the servers.
+    description: Replace all TLS keys and certificates, or take one step of replacing their
+      CA. Also applies pending changes to the servers.
     playbook: rotate_certificates.yml
     project: holdfast
     inventory: holdfast
@@ -399,7 +419,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 1800
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rotate_certificates.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rotate_certificates.json'')
+      | from_json }}'
   - name: holdfast - policies
     description: Write an ACL policy for each kind of job, so that jobs need no root token.
     playbook: policies.yml
@@ -435,7 +456,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 600
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/export_config.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/export_config.json'') | from_json
+      }}'
   - name: holdfast - decommission
     description: Save a last snapshot with its keys, and remove the cluster permanently.
     playbook: decommission.yml
@@ -453,7 +475,8 @@ controller_templates:
     ask_limit_on_launch: false
     timeout: 1800
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/decommission.json'') | from_json }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/decommission.json'') | from_json
+      }}'
   - name: holdfast - status
     description: Show the cluster.
     playbook: status.yml

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A benchmark of KV v2 reads and writes on a single server with each storage backend.
 
-Run it with `python -m bench.backends [--seconds N] [--keys N]`. It uses TLS and syncs every write. It also reports memory use, for
-PostgreSQL with a million keys. As with `bench.bench`, compare ratios rather than absolute numbers.
+Run it with `python -m bench.backends [--seconds N] [--keys N]`. It uses TLS and syncs every write. It also reports
+memory use, for PostgreSQL with a million keys. As with `bench.bench`, compare ratios rather than absolute numbers.
 """
 
 from __future__ import annotations
@@ -14,11 +14,12 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from bench.bench import VALUE, WARM_UP, certificate, lua, memory, processor_time, wrk  # isort: skip  # knows where the tests are
-
 import psycopg
 from tests.integration.harness import Server, wait_for
 from tests.postgres import Postgres
+
+# isort: skip  # knows where the tests are
+from bench.bench import VALUE, WARM_UP, certificate, lua, memory, processor_time, wrk
 
 
 def ready(folder: Path, name: str, storage: dict[str, Any], url: str) -> Server:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A benchmark of the operations that transfer a large state in a cluster of three real servers.
 
-Run it with `python -m bench.big_state [--mib N] [--value BYTES] [--steps NAME,…] [--folder DIR]`. For each step, it reports:
+Run it with `python -m bench.big_state [--mib N] [--value BYTES] [--steps NAME,…] [--folder DIR]`. For each step, it
+reports:
 
 - the duration
 - each server's resident MiB before, at the peak (VmHWM) and after, and the overhead beyond the state itself
@@ -39,7 +40,8 @@ from holdfast.state.records import EntryDecoder, encode_entry, encoded_size
 from tests.integration.harness import Server, ServerGroup, wait_for
 
 MIB = 1024 * 1024
-# The bytes to write while a follower is stopped, or a fifth of the state if that is more. This exceeds the log that a leader retains.
+# The bytes to write while a follower is stopped, or a fifth of the state if that is more. This exceeds the log that a
+# leader retains.
 AWAY = 120 * MIB
 
 
@@ -372,10 +374,12 @@ def main() -> int:
         print(f"not enough free disk for {options.mib} MiB of state in three servers", file=sys.stderr)
         return 1
     print(
-        f"{options.mib} MiB in values of {options.value} bytes; memory in MiB of n1 · n2 · n3: before/most/after (beside)"
+        f"{options.mib} MiB in values of {options.value} bytes; memory in MiB of n1 · n2 · n3: before/most/after "
+        "(beside)"
     )
     print(
-        "| step | time | memory | no answer, s | no good read / write, s | slowest health, s | others | elections | disk MiB |"
+        "| step | time | memory | no answer, s | no good read / write, s | slowest health, s | others | elections | "
+        "disk MiB |"
     )
     print("|---|---|---|---|---|---|---|---|---|", flush=True)
     with tempfile.TemporaryDirectory(dir=options.folder) as name:

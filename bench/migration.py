@@ -75,7 +75,10 @@ def measure(pair: Pair) -> str:
         time.sleep(0.2)
     outage = time.monotonic() - last_served
     os.killpg(process.pid, signal.SIGKILL)
-    return f"check: {tasks['TASK [Show what moves]'] - tasks['TASK [Plan and check the migration]']:.0f} s, outage: {outage:.0f} s"
+    return (
+        f"check: {tasks['TASK [Show what moves]'] - tasks['TASK [Plan and check the migration]']:.0f} s, outage: "
+        f"{outage:.0f} s"
+    )
 
 
 def main() -> None:

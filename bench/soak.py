@@ -3,8 +3,8 @@
 
 python -m bench.soak [MINUTES]
 
-It fails if something acknowledged is lost, or if memory, open files or disk use still grow in the last third. The server
-n1 is never killed, so that a leak would show there.
+It fails if something acknowledged is lost, or if memory, open files or disk use still grow in the last third. The
+server n1 is never killed, so that a leak would show there.
 """
 
 from __future__ import annotations

@@ -24,7 +24,10 @@ from tests.integration.harness import Server, ServerGroup, held, wait_for
 
 CONNECTIONS = 64
 PATIENCE = 1800.0  # seconds
-TOMORROW = "import runpy, time; now = time.time; time.time = lambda: now() + 86400; runpy.run_module('holdfast', run_name='__main__')"
+TOMORROW = (
+    "import runpy, time; now = time.time; time.time = lambda: now() + 86400; runpy.run_module('holdfast', "
+    "run_name='__main__')"
+)
 
 
 def post_many(server: Server, count: int, path: str, body: dict[str, object], token: str = "") -> None:

@@ -29,7 +29,8 @@ action_groups:
     - raft_unseal
     - raft_upgrade
     - snapshot_token
-# Released names are never removed. ansible-test demands a removal date for a deprecation, so each has the last possible one.
+# Released names are never removed. ansible-test demands a removal date for a deprecation, so each has the last possible
+# one.
 plugin_routing:
   filter:
     argv:

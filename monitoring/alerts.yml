@@ -3,15 +3,17 @@
 # Only the series of the scheduled snapshots come from the node exporter, whose job may have any name.
 # The rules work with holdfast, OpenBao and Vault, except those with the label `only: holdfast`.
 #
-# OpenBao and Vault keep exporting the last value of a gauge that they no longer update, for example after losing leadership or removing
-# a member. Several rules therefore check that the value is current. Only holdfast exports holdfast_build_info.
+# OpenBao and Vault keep exporting the last value of a gauge that they no longer update, for example after losing
+# leadership or removing a member. Several rules therefore check that the value is current. Only holdfast exports
+# holdfast_build_info.
 ---
 groups:
   - name: holdfast
     rules:
       - alert: HoldfastServerDown
-        # Vault's standbys redirect a scrape with a token, so it fails although they are healthy. If only the leader of an OpenBao or
-        # Vault cluster can be scraped, use its view of the members instead, with the node ID as the instance.
+        # Vault's standbys redirect a scrape with a token, so it fails although they are healthy. If only the leader of
+        # an OpenBao or Vault cluster can be scraped, use its view of the members instead, with the node ID as the
+        # instance.
         expr: >-
           (
             up{job=~"holdfast.*"} == 0
@@ -35,7 +37,8 @@ groups:
           description: Ask its /v1/sys/health, or run the playbook status.
 
       - alert: HoldfastSealed
-        # A sealed OpenBao or Vault stops updating the gauge, so it expires. An unsealed one may keep a 0 with another label `cluster`.
+        # A sealed OpenBao or Vault stops updating the gauge, so it expires. An unsealed one may keep a 0 with another
+        # label `cluster`.
         expr: >-
           (vault_core_unsealed{job=~"holdfast.*"} == 0 or on (job, instance) up{job=~"holdfast.*"} == 1)
           unless on (job, instance) vault_core_unsealed{job=~"holdfast.*"} == 1
@@ -53,7 +56,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The seal of {{ $labels.instance }} does not work, so a restart would leave it sealed"
-          description: Read its log, and repair the key service, its credentials or the key file. Restart nothing meanwhile.
+          description: Read its log, and repair the key service, its credentials or the key file. Restart nothing
+            meanwhile.
 
       - alert: HoldfastNoLeader
         expr: >-
@@ -63,7 +67,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No server of {{ $labels.job }} is seen to lead"
-          description: Start and unseal a majority of the servers. If they answer clients, look at the token of Prometheus.
+          description: Start and unseal a majority of the servers. If they answer clients, look at the token of
+            Prometheus.
 
       - alert: HoldfastNoFailureTolerance
         expr: >-
@@ -140,10 +145,12 @@ groups:
           description: Read its log, and make room for the audit log.
 
       - alert: HoldfastSnapshotOld
-        # This counts downloads, even if their upload fails. A cluster with scheduled snapshots has the next alert instead.
+        # This counts downloads, even if their upload fails. A cluster with scheduled snapshots has the next alert
+        # instead.
         expr: >-
-          time() - max by (job) (holdfast_snapshot_saved_timestamp_seconds{job=~"holdfast.*"}) > 26 * 3600
-          unless on (job) (vault_core_unsealed{job=~"holdfast.*"} and on (cluster) holdfast_snapshot_interval_seconds{cluster!=""})
+          time() - max by (job) (holdfast_snapshot_saved_timestamp_seconds{job=~"holdfast.*"}) > 26 * 3600 unless on
+          (job) (vault_core_unsealed{job=~"holdfast.*"} and on (cluster)
+          holdfast_snapshot_interval_seconds{cluster!=""})
         for: 1h
         labels: {severity: warning, only: holdfast}
         annotations:
@@ -151,7 +158,8 @@ groups:
           description: Run the playbook snapshot, and look at the job that should.
 
       - alert: HoldfastSnapshotOverdue
-        # The snapshot job writes these series for the node exporter, so they have its job. The time is 0 until a snapshot is stored.
+        # The snapshot job writes these series for the node exporter, so they have its job. The time is 0 until a
+        # snapshot is stored.
         expr: >-
           time() - max by (cluster) (holdfast_snapshot_stored_timestamp_seconds{cluster!=""})
           > 2 * max by (cluster) (holdfast_snapshot_interval_seconds{cluster!=""})

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Builds the cluster of the inventory group holdfast, or updates an existing one to match the inventory: new members join, and a rolling
-# restart applies a changed configuration or version. Only shrink.yml removes members; hosts in holdfast_remove are skipped here.
-# It ends by applying holdfast_config and holdfast_snapshot_schedule, as configure.yml and snapshot_schedule.yml do.
+# Builds the cluster of the inventory group holdfast, or updates an existing one to match the inventory: new members
+# join, and a rolling restart applies a changed configuration or version. Only shrink.yml removes members; hosts in
+# holdfast_remove are skipped here. It ends by applying holdfast_config and holdfast_snapshot_schedule, as configure.yml
+# and snapshot_schedule.yml do.
 # grow, upgrade and rotate_certificates run the same plays with other checks.
 #
 # The plan selects the hosts of each play, so most plays have none when there is nothing to do.

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Stops the cluster's servers and deletes their data, configuration, keys, certificates and database tables. This cannot be undone, so
-# holdfast_clean must be the cluster's name; an inventory of test clusters may set it. Another group may use the same directories on the
-# controller, so keys and certificates there are deleted only if they are known to belong to this cluster.
+# Stops the cluster's servers and deletes their data, configuration, keys, certificates and database tables. This cannot
+# be undone, so holdfast_clean must be the cluster's name; an inventory of test clusters may set it. Another group may
+# use the same directories on the controller, so keys and certificates there are deleted only if they are known to
+# belong to this cluster.
 - name: Check the cluster's name
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -17,7 +18,8 @@
 
 # From here on no other run on this machine changes the cluster.
 - name: Remove the servers
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}"
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -30,7 +32,8 @@
       register: holdfast_plan
       run_once: true
 
-    # This is the most likely step to fail, so it comes first. Without the database or its client programs, nothing is removed.
+    # This is the most likely step to fail, so it comes first. Without the database or its client programs, nothing is
+    # removed.
     - name: Remove the tables of the database
       holdfast.raft.raft_dump:
         connection_url: "{{ _hf_database_url }}"
@@ -105,8 +108,8 @@
             - name: Show where the keys are
               ansible.builtin.debug:
                 msg: >-
-                  The snapshots that stay open only with {{ _hf_rest.saved | map(attribute='dest') | join(' and ') }}. Delete these files
-                  with the last of those snapshots
+                  The snapshots that stay open only with {{ _hf_rest.saved | map(attribute='dest') | join(' and ') }}.
+                  Delete these files with the last of those snapshots
 
         # They are removed by name, because other clusters may use the same directories.
         - name: Remove the certificates

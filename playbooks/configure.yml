@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Makes the cluster's mounts, policies, roles and other API objects match holdfast_config. It uses only the API. build does the same at its
-# end.
+# Makes the cluster's mounts, policies, roles and other API objects match holdfast_config. It uses only the API. build
+# does the same at its end.
 - name: Configure the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Removes a cluster permanently. It saves a last snapshot (unless holdfast_backup=false), and that snapshot's keys in holdfast_old_keys_dir.
-# Then it removes servers, data, installed versions and accounts from all hosts, and keys and certificates from the controller.
-# holdfast_confirm must be the cluster's name.
+# Removes a cluster permanently. It saves a last snapshot (unless holdfast_backup=false), and that snapshot's keys in
+# holdfast_old_keys_dir. Then it removes servers, data, installed versions and accounts from all hosts, and keys and
+# certificates from the controller. holdfast_confirm must be the cluster's name.
 - name: Check the confirmation
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -45,9 +45,9 @@
       ansible.builtin.assert:
         that: _hf_tried.msg is not defined
         fail_msg: >-
-          The last snapshot could not be opened: {{ _hf_tried.msg | default('') }}. Nothing was removed. Run it from the controller that has this
-          cluster's unseal keys, or name them (holdfast_shares_file, holdfast_shares_command). To end the cluster without a last snapshot, set
-          holdfast_backup=false
+          The last snapshot could not be opened: {{ _hf_tried.msg | default('') }}. Nothing was removed. Run it from the
+          controller that has this cluster's unseal keys, or name them (holdfast_shares_file, holdfast_shares_command).
+          To end the cluster without a last snapshot, set holdfast_backup=false
         quiet: true
       run_once: true
       when: _hf_tried is not skipped

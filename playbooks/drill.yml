@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Restores a snapshot into a temporary server in a sandbox on one host, opens it with the stored keys, and reads every KV secret. If the
-# inventory names another version than that host runs, it also starts that version on the copy. The cluster is not touched, and may be down.
+# Restores a snapshot into a temporary server in a sandbox on one host, opens it with the stored keys, and reads every
+# KV secret. If the inventory names another version than that host runs, it also starts that version on the copy. The
+# cluster is not touched, and may be down.
 #
-# The snapshot is holdfast_snapshot_file, or else the newest at the target of holdfast_snapshot_schedule, or else the newest in
-# holdfast_snapshot_dir.
+# The snapshot is holdfast_snapshot_file, or else the newest at the target of holdfast_snapshot_schedule, or else the
+# newest in holdfast_snapshot_dir.
 - name: Prove that a snapshot can be restored
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

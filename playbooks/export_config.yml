@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Writes the cluster's mounts, policies, roles and groups as holdfast_config into holdfast_export_file. It exports no secret, lists what it
-# has left out, and changes nothing in the cluster.
+# Writes the cluster's mounts, policies, roles and groups as holdfast_config into holdfast_export_file. It exports no
+# secret, lists what it has left out, and changes nothing in the cluster.
 - name: Export the configuration
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Joins the new hosts of the inventory group holdfast to the existing cluster. Unlike build, it never initializes a cluster.
+# Joins the new hosts of the inventory group holdfast to the existing cluster. Unlike build, it never initializes a
+# cluster.
 - name: Join the new servers
   ansible.builtin.import_playbook: build.yml
   vars:

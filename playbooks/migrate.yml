@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Moves the cluster of the group holdfast_migrate_from into an empty cluster that build has made, between Vault, OpenBao and holdfast.
-# The old cluster is stopped before the new one gets the data, and its data stays as it is. If the proof finds a difference, the old
-# cluster is put back in service. holdfast_back=true does that on request.
+# Moves the cluster of the group holdfast_migrate_from into an empty cluster that build has made, between Vault, OpenBao
+# and holdfast. The old cluster is stopped before the new one gets the data, and its data stays as it is. If the proof
+# finds a difference, the old cluster is put back in service. holdfast_back=true does that on request.
 #
 # With --check, it only reports what moves. An interrupted run can be repeated: each step acts only when it is due.
 - name: Check the migration
@@ -24,13 +24,15 @@
         holdfast_plan: "{{ item[1] }}"
       delegate_to: "{{ item[0] | default(inventory_hostname) }}"  # Ansible needs a host even if the import is skipped.
       delegate_facts: true
-      loop: "{{ holdfast_plan.old_plan.wanted | product([holdfast_plan.old_plan]) | list }}"  # Later items would see the new fact.
+      # Later items would see the new fact.
+      loop: "{{ holdfast_plan.old_plan.wanted | product([holdfast_plan.old_plan]) | list }}"
       loop_control:
         label: "{{ item[0] }}"
 
 # From here on no other run on this machine changes either cluster.
 - name: Inspect the hosts of both clusters
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}"
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
   strategy: linear
   gather_facts: false
   vars_files: [vars/plan.yml]
@@ -77,7 +79,8 @@
         msg: "{{ _hf_reasons | join('. ') }}. Nothing was changed"
       when: _hf_reasons | length > 0
       vars:
-        _hf_reasons: "{{ [holdfast_plan.refusal | default(''), _hf_audit.audit_errors | default([])] | flatten | select | list }}"
+        _hf_reasons: >-
+          {{ [holdfast_plan.refusal | default(''), _hf_audit.audit_errors | default([])] | flatten | select | list }}
 
 - name: Start the servers that an interrupted run needs
   ansible.builtin.import_playbook: steps/stop_and_start.yml

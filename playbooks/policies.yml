@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Writes an ACL policy for each job: holdfast-status, -snapshot, -restore, -members, -upgrade, -certificates, -seal, -rekey and -root-token.
-# Each grants only the permissions that its playbooks need. With holdfast-root-token and the unseal keys, you can generate a new root token,
-# so the first one can be revoked. holdfast-metrics is for Prometheus.
+# Writes an ACL policy for each job: holdfast-status, -snapshot, -restore, -members, -upgrade, -certificates, -seal,
+# -rekey and -root-token. Each grants only the permissions that its playbooks need. With holdfast-root-token and the
+# unseal keys, you can generate a new root token, so the first one can be revoked. holdfast-metrics is for Prometheus.
 - name: Write the policies
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -27,7 +27,8 @@
         namespace: ""
         policies: >-
           {{ dict(_hf_jobs | map('regex_replace', '^', 'holdfast-')
-                  | zip(query('ansible.builtin.file', *(_hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl'))))) }}
+                  | zip(query('ansible.builtin.file',
+                              *(_hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl'))))) }}
       run_once: true
       vars:
         _hf_jobs: [status, snapshot, restore, members, upgrade, certificates, seal, rekey, root-token, metrics]

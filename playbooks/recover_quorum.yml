@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Recovers a cluster that has lost its quorum for good. The server with the most up-to-date log becomes the only voter, and the others join
-# it again. Hosts that cannot be reached must be named in holdfast_remove. Every server's old data stays in a folder before-recovery-TIME
-# in its data directory.
+# Recovers a cluster that has lost its quorum for good. The server with the most up-to-date log becomes the only voter,
+# and the others join it again. Hosts that cannot be reached must be named in holdfast_remove. Every server's old data
+# stays in a folder before-recovery-TIME in its data directory.
 #
 # With --check, it only shows each server's log and which one it would keep. An interrupted run can be repeated.
 - name: Check the recovery
@@ -19,7 +19,8 @@
 
 # From here on no other run on this machine changes the cluster.
 - name: Read the servers' logs
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}"
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
   strategy: linear
   gather_facts: false
   vars_files: [vars/plan.yml]

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Copies the KV secrets, folders, KV mounts and policies in holdfast_items from a snapshot into the running cluster. Nothing else changes.
-# With --check, it only compares them. Items that exist and differ are left alone, unless holdfast_items_overwrite=true.
+# Copies the KV secrets, folders, KV mounts and policies in holdfast_items from a snapshot into the running cluster.
+# Nothing else changes. With --check, it only compares them. Items that exist and differ are left alone, unless
+# holdfast_items_overwrite=true.
 #
 # It finds snapshots and keys as the playbook drill does, and takes the newest snapshot that has the item.
 - name: Recover secrets from a snapshot

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Replaces the cluster's unseal keys (or recovery keys, with auto-unseal) and its data key, for example after a key holder has left.
-# The new keys are stored before the old ones stop working. The old ones are saved in holdfast_old_keys_dir, because they open earlier
-# snapshots. Every run replaces the keys.
+# Replaces the cluster's unseal keys (or recovery keys, with auto-unseal) and its data key, for example after a key
+# holder has left. The new keys are stored before the old ones stop working. The old ones are saved in
+# holdfast_old_keys_dir, because they open earlier snapshots. Every run replaces the keys.
 #
 # No server restarts, unless holdfast_rotate_seal_key=true asks for a new static seal key first.
 - name: Plan and check the rekey

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Renews the API certificates that expire soon. It restarts no server and applies no other change of the inventory, so it can run on a
-# schedule. It needs neither a token nor the unseal keys.
+# Renews the API certificates that expire soon. It restarts no server and applies no other change of the inventory, so
+# it can run on a schedule. It needs neither a token nor the unseal keys.
 - name: Plan and check the renewal
   ansible.builtin.import_playbook: steps/plan.yml
   vars:

@@ -1,25 +1,27 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Replaces the cluster's data with the snapshot holdfast_snapshot_file. In an AWX workflow, the default is the file that an earlier job saved.
-# With holdfast_restore_from, the snapshot comes from the target of holdfast_snapshot_schedule instead.
+# Replaces the cluster's data with the snapshot holdfast_snapshot_file. In an AWX workflow, the default is the file that
+# an earlier job saved. With holdfast_restore_from, the snapshot comes from the target of holdfast_snapshot_schedule
+# instead.
 # The current state is saved first in holdfast_snapshot_dir, unless holdfast_backup=false.
 # To get single secrets back and keep all later writes, use the playbook recover_secrets instead.
 #
-# For a snapshot with other keys, give its key file as holdfast_restore_shares_file. These keys are tried on the snapshot before anything is
-# sent, and they become the cluster's keys. The replaced keys are saved in holdfast_old_keys_dir. With holdfast_force and
-# holdfast_leave_sealed, no keys are needed and all servers stay sealed.
+# For a snapshot with other keys, give its key file as holdfast_restore_shares_file. These keys are tried on the
+# snapshot before anything is sent, and they become the cluster's keys. The replaced keys are saved in
+# holdfast_old_keys_dir. With holdfast_force and holdfast_leave_sealed, no keys are needed and all servers stay sealed.
 #
-# OpenBao and Vault act on other systems: after restoring another cluster's snapshot, they revoke its leases and rotate its passwords in the
-# real databases. That needs holdfast_take_over=true, which is safe if that cluster is gone or these servers can reach neither it nor
-# those systems.
+# OpenBao and Vault act on other systems: after restoring another cluster's snapshot, they revoke its leases and rotate
+# its passwords in the real databases. That needs holdfast_take_over=true, which is safe if that cluster is gone or
+# these servers can reach neither it nor those systems.
 #
 # Another product's snapshot is converted with holdfast_convert=true, or with the names in holdfast_leave_behind.
 #
-# A restore also removes all tokens that were created after the snapshot. If the current token is one of them, it needs holdfast_force=true.
-# If no token on this controller works afterwards, the run fails at its end.
+# A restore also removes all tokens that were created after the snapshot. If the current token is one of them, it needs
+# holdfast_force=true. If no token on this controller works afterwards, the run fails at its end.
 #
-# With holdfast_storage=postgresql, the file is a dump of both tables. The current state is always saved first, and every server is sealed
-# while the tables are replaced. Another cluster's dump can only go into an empty database; build the servers afterwards.
+# With holdfast_storage=postgresql, the file is a dump of both tables. The current state is always saved first, and
+# every server is sealed while the tables are replaced. Another cluster's dump can only go into an empty database; build
+# the servers afterwards.
 - name: Check the restore
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -86,7 +88,8 @@
         key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
         wait_timeout: "{{ _hf_restore_timeout }}"
       register: _hf_restored
-      failed_when: _hf_restored is failed and _hf_restored is not changed  # The tasks below report a failure after the upload.
+      # The tasks below report a failure after the upload.
+      failed_when: _hf_restored is failed and _hf_restored is not changed
       when: not holdfast_plan.in_database
 
     - name: Fail, unless there are new keys to store first
@@ -134,7 +137,8 @@
         - not ansible_check_mode
 
     - name: Plan the repair of followers that were left behind, or fail
-      ansible.builtin.include_tasks: tasks/restore/plan_repair.yml  # If imported, its skipped result would replace the plan.
+      # If imported, its skipped result would replace the plan.
+      ansible.builtin.include_tasks: tasks/restore/plan_repair.yml
       run_once: false
       when: _hf_restored.opened is defined
 
@@ -157,9 +161,10 @@
     - name: Warn that another product's settings were not compared
       ansible.builtin.debug:
         msg: >-
-          WARNING: the snapshot is from another product, and restore does not compare its settings with the original. Settings can be
-          dropped or read differently without a message, such as a limit on a login or the schedule of a password rotation. If the old
-          cluster still runs, use the playbook holdfast.raft.migrate instead, which checks this first
+          WARNING: the snapshot is from another product, and restore does not compare its settings with the original.
+          Settings can be dropped or read differently without a message, such as a limit on a login or the schedule of a
+          password rotation. If the old cluster still runs, use the playbook holdfast.raft.migrate instead, which checks
+          this first
       when: _hf_restored.other_product | default(false)
 
     - name: Find a token that the restored cluster accepts

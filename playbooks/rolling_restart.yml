@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Restarts all servers one at a time, the leader last, and each only while the others have a quorum without it. This applies a pending
-# configuration or version. With holdfast_reboot=true, the hosts are rebooted instead, and such changes stay pending.
+# Restarts all servers one at a time, the leader last, and each only while the others have a quorum without it. This
+# applies a pending configuration or version. With holdfast_reboot=true, the hosts are rebooted instead, and such
+# changes stay pending.
 #
-# holdfast_before_host and holdfast_after_host name task files that run on each host, for example to update the system or to drain a load
-# balancer. With holdfast_leave_sealed=true, the run waits after each restart until the key holders have unsealed the server. With
-# holdfast_service, it restarts that service of an unmanaged OpenBao or Vault server and changes nothing else.
+# holdfast_before_host and holdfast_after_host name task files that run on each host, for example to update the system
+# or to drain a load balancer. With holdfast_leave_sealed=true, the run waits after each restart until the key holders
+# have unsealed the server. With holdfast_service, it restarts that service of an unmanaged OpenBao or Vault server and
+# changes nothing else.
 - name: Plan and check the restarts
   ansible.builtin.import_playbook: steps/plan.yml
   vars:

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Gives all servers new API keys and certificates, without a restart. Certificates younger than a day stay, unless holdfast_force=true.
+# Gives all servers new API keys and certificates, without a restart. Certificates younger than a day stay, unless
+# holdfast_force=true.
 #
-# holdfast_rotate replaces their CA in three runs, so that clients keep working. ca_begin creates the next CA and adds it to ca.pem, which
-# all clients must then get. ca_switch issues certificates from the next CA. ca_finish removes the old CA.
+# holdfast_rotate replaces their CA in three runs, so that clients keep working. ca_begin creates the next CA and adds
+# it to ca.pem, which all clients must then get. ca_switch issues certificates from the next CA. ca_finish removes the
+# old CA.
 #
 # The cluster port has its own CA, which the servers replace themselves when certificates are rotated.
 - name: Check the rotation
@@ -44,8 +46,8 @@
     - name: Report that the API certificates are already new
       ansible.builtin.debug:
         msg: >-
-          The certificates of the API were made less than a day ago, for the time that is wanted, so they were left as they are. After a leak,
-          replace them all the same with holdfast_force=true
+          The certificates of the API were made less than a day ago, for the time that is wanted, so they were left as
+          they are. After a leak, replace them all the same with holdfast_force=true
       run_once: true
       when:
         - _hf_rotates_certificates

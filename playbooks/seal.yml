@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Seals the servers of the inventory group holdfast, or some of them with --limit, for example after a break-in. It uses only the API.
-# Nobody can read their data until they are unsealed again. Servers with auto-unseal must be restarted for that.
+# Seals the servers of the inventory group holdfast, or some of them with --limit, for example after a break-in. It uses
+# only the API. Nobody can read their data until they are unsealed again. Servers with auto-unseal must be restarted for
+# that.
 #
-# Vault can seal only its leader, so its servers are sealed one after another. A warning names the servers that are left without a leader.
-# Restart those to remove the keys from their memory.
+# Vault can seal only its leader, so its servers are sealed one after another. A warning names the servers that are left
+# without a leader. Restart those to remove the keys from their memory.
 - name: Seal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

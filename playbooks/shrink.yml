@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Removes the hosts in holdfast_remove from the cluster. Without that variable, it removes every member that is not in the inventory group
-# holdfast. Hosts in the group holdfast_retired are removed in both cases. The removed servers are then stopped and wiped. With
-# holdfast_service, that service is stopped and disabled, and its files stay.
+# Removes the hosts in holdfast_remove from the cluster. Without that variable, it removes every member that is not in
+# the inventory group holdfast. Hosts in the group holdfast_retired are removed in both cases. The removed servers are
+# then stopped and wiped. With holdfast_service, that service is stopped and disabled, and its files stay.
 - name: Check the removal
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -17,7 +17,8 @@
 
 # From here on no other run on this machine changes the cluster.
 - name: Remove servers from the cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}"
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -45,8 +46,8 @@
       run_once: true
       when: holdfast_plan.removal_warnings | length > 0
 
-# A dead server is the usual reason to shrink. An unreachable host has left the cluster anyway, so it causes only a warning. A failure on
-# a reachable host is an error.
+# A dead server is the usual reason to shrink. An unreachable host has left the cluster anyway, so it causes only a
+# warning. A failure on a reachable host is an error.
 - name: Stop and wipe the servers that left
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wiped') }}"
   strategy: linear
@@ -91,8 +92,8 @@
       ansible.builtin.assert:
         that: not _holdfast_node_seen.kept | default('') or inventory_hostname not in holdfast_plan.removed
         fail_msg: >-
-          {{ _holdfast_node_seen.kept | default('') }}. If a firewall keeps it from learning that it was removed, stop its service and run
-          this playbook again
+          {{ _holdfast_node_seen.kept | default('') }}. If a firewall keeps it from learning that it was removed, stop
+          its service and run this playbook again
         quiet: true
       when:
         - not holdfast_plan.service
@@ -134,13 +135,14 @@
     - name: Warn about hosts that --limit left out
       ansible.builtin.debug:
         msg: >-
-          WARNING: {{ _hf_unwiped | join(', ') }}: no longer in the cluster, but this run left them out (--limit), so their servers and data are
-          still there. Run it again without --limit.
+          WARNING: {{ _hf_unwiped | join(', ') }}: no longer in the cluster, but this run left them out (--limit), so
+          their servers and data are still there. Run it again without --limit.
       run_once: true
       when: _hf_unwiped | length > 0
       vars:
         _hf_unwiped: >-
-          {{ holdfast_plan.wiped | map('extract', hostvars) | rejectattr('_hf_reached', 'defined') | map(attribute='inventory_hostname') | list }}
+          {{ holdfast_plan.wiped | map('extract', hostvars) | rejectattr('_hf_reached', 'defined')
+          | map(attribute='inventory_hostname') | list }}
 
     - name: Warn about removed hosts that are still in the group
       ansible.builtin.debug:

@@ -63,7 +63,8 @@
           state: absent
       loop: "{{ _hf_outcome.surplus | default([]) }}"
 
-    # AWX passes this to later jobs as an extra variable, which overrides their surveys. So it must not be called holdfast_snapshot_file.
+    # AWX passes this to later jobs as an extra variable, which overrides their surveys. So it must not be called
+    # holdfast_snapshot_file.
     - name: Pass the file name to the workflow
       ansible.builtin.set_stats:
         data:

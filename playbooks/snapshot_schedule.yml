@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Installs the timer of holdfast_snapshot_schedule on every host, or removes it if that variable is false. It replaces a job's token that no
-# longer works. build does the same at its end.
+# Installs the timer of holdfast_snapshot_schedule on every host, or removes it if that variable is false. It replaces a
+# job's token that no longer works. build does the same at its end.
 - name: Schedule snapshots
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -22,6 +22,7 @@
       ansible.builtin.debug:
         msg: >-
           {{ 'no snapshots are scheduled; the stored ones stay' if holdfast_plan.schedule == 'ended' else
-             'snapshots go to ' ~ holdfast_snapshot_schedule.to ~ ' every ' ~ holdfast_snapshot_schedule.every | default('1h') }}
+             'snapshots go to ' ~ holdfast_snapshot_schedule.to
+             ~ ' every ' ~ holdfast_snapshot_schedule.every | default('1h') }}
       run_once: true
       when: not ansible_check_mode

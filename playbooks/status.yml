@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Diagnoses the cluster of the inventory group holdfast, and changes nothing. It names the cause and the remedy of each fault, and fails if
-# one of them is a problem. With holdfast_status_fail=false, it only reports them. It needs no access to the hosts, but finds more with it.
-# A cluster that was never built (no keys or CA on this controller, and no initialized server) is not a failure.
+# Diagnoses the cluster of the inventory group holdfast, and changes nothing. It names the cause and the remedy of each
+# fault, and fails if one of them is a problem. With holdfast_status_fail=false, it only reports them. It needs no
+# access to the hosts, but finds more with it. A cluster that was never built (no keys or CA on this controller, and no
+# initialized server) is not a failure.
 - name: Show the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

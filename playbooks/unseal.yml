@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Unseals the servers, for example after a reboot. It uses only the API, from the controller, and needs no token or access to the hosts.
-# Each server is unsealed as soon as it answers. The play fails if one stays sealed or unreachable for holdfast_wait_timeout seconds.
-# A server with auto-unseal that the seal playbook has sealed must be restarted instead.
+# Unseals the servers, for example after a reboot. It uses only the API, from the controller, and needs no token or
+# access to the hosts. Each server is unsealed as soon as it answers. The play fails if one stays sealed or unreachable
+# for holdfast_wait_timeout seconds. A server with auto-unseal that the seal playbook has sealed must be restarted
+# instead.
 #
-# If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true. Their controllers
-# need only the cluster's CA certificate. The servers unseal when the threshold is reached.
+# If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true.
+# Their controllers need only the cluster's CA certificate. The servers unseal when the threshold is reached.
 - name: Unseal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -41,6 +42,8 @@
 
     - name: Show the unseal progress
       ansible.builtin.debug:
-        msg: "{{ _hf_unsealed.progress | dict2items | map(attribute='key') | zip(_hf_unsealed.progress.values()) | map('join', ': ') | list }}"
+        msg: >-
+          {{ _hf_unsealed.progress | dict2items | map(attribute='key') | zip(_hf_unsealed.progress.values())
+          | map('join', ': ') | list }}
       run_once: true
       when: _hf_unsealed.progress | length > 0

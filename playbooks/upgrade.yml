@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Upgrades all servers to the version of holdfast_node_archive, or of this collection. It saves and verifies a snapshot, installs the new
-# version beside the old one, checks the configuration with it, and switches one server at a time. A server that fails is rolled back, and
-# the run ends there.
+# Upgrades all servers to the version of holdfast_node_archive, or of this collection. It saves and verifies a snapshot,
+# installs the new version beside the old one, checks the configuration with it, and switches one server at a time. A
+# server that fails is rolled back, and the run ends there.
 #
 # The previous version stays installed, so running this playbook with the old archive is a rollback. That ends when
-# holdfast_finish_upgrade=true lets the new version write data that the old one cannot read. OpenBao and Vault (holdfast_release) can be
-# rolled back only until a server of the new version becomes leader.
+# holdfast_finish_upgrade=true lets the new version write data that the old one cannot read. OpenBao and Vault
+# (holdfast_release) can be rolled back only until a server of the new version becomes leader.
 - name: Check the upgrade
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

@@ -125,7 +125,9 @@ def demo(work: pathlib.Path, clean: contextlib.ExitStack, mode: str) -> None:
             stage("Build a new cluster of three, with its own keys", lambda: second.play("build"))
             stage("Restore the same snapshot into it", lambda: second.play("restore", *restore, *foreign))
         else:
-            stage("Restore the same snapshot into the other database", lambda: second.play("restore", *restore, *foreign))
+            stage(
+                "Restore the same snapshot into the other database", lambda: second.play("restore", *restore, *foreign)
+            )
             stage("Build a new cluster of three on it", lambda: second.play("build"))
         stage("Read all of them back from there", lambda: each(second, "n2", "read", read))
     finally:

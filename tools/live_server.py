@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A script that prints the path of an OpenBao or Vault binary for tests.
 
-It uses BAO_BIN if that is set. Otherwise it installs Vault from conda-forge once, with micromamba or conda. With the argument `older`, it
-prints an earlier release for upgrade tests: BAO_BIN_OLDER, or an older Vault if BAO_BIN is also unset.
+It uses BAO_BIN if that is set. Otherwise it installs Vault from conda-forge once, with micromamba or conda. With the
+argument `older`, it prints an earlier release for upgrade tests: BAO_BIN_OLDER, or an older Vault if BAO_BIN is also
+unset.
 With `vault`, it prints Vault in any case.
 
 If no binary is available, it prints only the reason, on standard error.
@@ -54,14 +55,28 @@ def installed(version: str) -> str:
 
 
 def from_conda_forge(place: pathlib.Path, program: str, *packages: str) -> str:
-    """Install packages in `place` unless it already has `program`, and return that program's path. Raise OSError on failure."""
+    """Install packages in `place` unless it already has `program`, and return that program's path.
+
+    Raise OSError on failure.
+    """
     place.parent.mkdir(parents=True, exist_ok=True)
     with place.with_name(f"{place.name}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Tests run in parallel.
         if not (place / "bin" / program).exists():
             if not _conda():
                 raise OSError(f"there is no micromamba or conda to install {program}")
-            command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), *packages]
+            command = [
+                _conda(),
+                "create",
+                "--yes",
+                "--quiet",
+                "--override-channels",
+                "-c",
+                "conda-forge",
+                "-p",
+                str(place),
+                *packages,
+            ]
             done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
             if done.returncode:
                 raise OSError(f"{program} cannot be installed from conda-forge: {done.stdout.strip()[-500:]}")
@@ -74,7 +89,9 @@ def seaweedfs() -> str:
 
 
 def oldest_python() -> str:
-    """Return the path of Python 3.8, the oldest that hosts may have, or "" if there is no micromamba or conda to install it."""
+    """Return the path of Python 3.8, the oldest that hosts may have, or "" if there is no micromamba or conda to
+    install it.
+    """
     return from_conda_forge(PLACE.with_name("python-3.8"), "python3.8", "python=3.8") if _conda() else ""
 
 

@@ -41,7 +41,10 @@ class Recap(t.NamedTuple):
 
 
 class LocalCluster:
-    """A cluster of up to five servers from inventories/local-grow.yml. It uses the directory `state` and ports from `base` up."""
+    """A cluster of up to five servers from inventories/local-grow.yml.
+
+    It uses the directory `state` and ports from `base` up.
+    """
 
     def __init__(self, state: pathlib.Path, archive: str = "", base: int = 0) -> None:
         self.state = state
@@ -72,7 +75,9 @@ class LocalCluster:
         self.inventory.write_text(json.dumps(inventory))
 
     def command(self, playbook: str, *arguments: str, nodes: int = 0) -> list[str]:
-        inventory = self.inventory or ROOT / "inventories" / ("local.yml" if (nodes or self.nodes) == 3 else "local-grow.yml")
+        inventory = self.inventory or ROOT / "inventories" / (
+            "local.yml" if (nodes or self.nodes) == 3 else "local-grow.yml"
+        )
         program = str(self.programs / "ansible-playbook")
         if self.variables:
             path = self.state / "variables.json"
@@ -86,7 +91,9 @@ class LocalCluster:
         """Run a playbook and wait for it. Raise PlayFailed if it fails, or if it succeeds although `fails` is set."""
         began = time.monotonic()
         command = self.command(playbook, *arguments, nodes=nodes)
-        done = subprocess.run(command, env=self.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+        done = subprocess.run(
+            command, env=self.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+        )
         hosts = RECAP.findall(done.stdout)
         recap = Recap(
             changed=sum(int(host[2]) for host in hosts),
@@ -191,7 +198,9 @@ def free_base() -> int:
 
 
 def reserve_ports(bases: t.Sequence[int], offsets: t.Sequence[int]) -> tuple[int, socket.socket]:
-    """Return one of `bases` whose ports are free, and a socket that keeps other tests from choosing it while it is open."""
+    """Return one of `bases` whose ports are free, and a socket that keeps other tests from choosing it while it is
+    open.
+    """
     for base in random.sample(bases, len(bases)):
         reservation = socket.socket(socket.AF_UNIX)
         try:
@@ -211,11 +220,17 @@ def build_archive(cache: pathlib.Path, *extras: str) -> str:
     files = ROOT / "roles" / "holdfast_node" / "files"
     if str(collections_path()) not in sys.path:
         sys.path.insert(0, str(collections_path()))
-    about = importlib.import_module("ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast").PROBE_SCRIPT
+    about = importlib.import_module(
+        "ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast"
+    ).PROBE_SCRIPT
     probed = json.loads(subprocess.check_output([sys.executable, "-I", "-c", about]))
     command = [sys.executable, str(files / "build_archive.py"), "--target", probed["target"], "--cache", str(cache)]
     return str(
-        json.loads(subprocess.check_output([*command, "--source", str(ROOT / "node"), *(f"--extra={extra}" for extra in extras)]))["path"]
+        json.loads(
+            subprocess.check_output(
+                [*command, "--source", str(ROOT / "node"), *(f"--extra={extra}" for extra in extras)]
+            )
+        )["path"]
     )
 
 

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Reads from AWX for configure.yml. Each entry of `requests` has a path and may have a filter. Its result becomes the fact found_KEY.
+# Reads from AWX for configure.yml. Each entry of `requests` has a path and may have a filter. Its result becomes the
+# fact found_KEY.
 - name: Read from AWX
   vars:
-    given_token: "{{ query('ansible.builtin.env', 'CONTROLLER_OAUTH_TOKEN', 'TOWER_OAUTH_TOKEN') | select | first | default('') }}"
+    given_token: >-
+      {{ query('ansible.builtin.env', 'CONTROLLER_OAUTH_TOKEN', 'TOWER_OAUTH_TOKEN') | select | first | default('') }}
   block:
     # With a password, each lookup would create a token with write access, and never delete it.
     - name: Create a temporary token for reading
@@ -20,14 +22,16 @@
     - name: Require a login
       ansible.builtin.assert:
         that: login is not failed
-        fail_msg: "The login to AWX failed. Check CONTROLLER_HOST and your user name and password: {{ login.msg | default('') }}"
+        fail_msg: >-
+          The login to AWX failed. Check CONTROLLER_HOST and your user name and password: {{ login.msg | default('') }}
         quiet: true
 
     - name: Query the API  # noqa: var-naming[no-jinja]
       ansible.builtin.set_fact:
         "found_{{ item.key }}": >-
           {{ query('awx.awx.controller_api', item.value.path,
-               query_params=item.value.filter | default({}) | combine({'page_size': 200}), return_all=true, max_objects=100000,
+               query_params=item.value.filter | default({}) | combine({'page_size': 200}),
+               return_all=true, max_objects=100000,
                oauth_token=given_token or login.ansible_facts.controller_token.token) }}
       loop: "{{ requests | dict2items }}"
       loop_control:

@@ -109,12 +109,31 @@ class Postgres:
         with (self.folder / "log").open("ab") as log:
             self.process = subprocess.Popen(
                 [
-                    self._place / "postgres", "-D", self.data, "-p", str(self.port), "-h", "127.0.0.1", "-k", self.folder,
-                    "-c", "ssl=on", "-c", f"ssl_cert_file={self.folder}/server.crt",
-                    "-c", f"ssl_key_file={self.folder}/server.key", "-c", self._fsync, "-c", "max_connections=40",
+                    self._place / "postgres",
+                    "-D",
+                    self.data,
+                    "-p",
+                    str(self.port),
+                    "-h",
+                    "127.0.0.1",
+                    "-k",
+                    self.folder,
+                    "-c",
+                    "ssl=on",
+                    "-c",
+                    f"ssl_cert_file={self.folder}/server.crt",
+                    "-c",
+                    f"ssl_key_file={self.folder}/server.key",
+                    "-c",
+                    self._fsync,
+                    "-c",
+                    "max_connections=40",
                 ],
-                stdout=log, stderr=log, cwd=self.folder, **self._user,
-            )  # fmt: skip
+                stdout=log,
+                stderr=log,
+                cwd=self.folder,
+                **self._user,
+            )
         for _ in range(200):
             done = subprocess.run(
                 [self._place / "pg_isready", "-h", "127.0.0.1", "-p", str(self.port), "-q"], check=False

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Brings back the servers that lack a restored snapshot, or that have not noticed it. The former start empty and join again.
+# Brings back the servers that lack a restored snapshot, or that have not noticed it. The former start empty and join
+# again.
 - name: Bring the other servers into the restored cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='rejoining') }}"
   strategy: linear

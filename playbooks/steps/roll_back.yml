@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Gives the previous configuration back to all servers that got a new one, with which none of them could lead. The run then fails.
-# There is no restart check, because it needs a leader.
+# Gives the previous configuration back to all servers that got a new one, with which none of them could lead. The run
+# then fails. There is no restart check, because it needs a leader.
 - name: Roll back the configuration
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='undoing') }}"
   strategy: linear
@@ -49,4 +49,5 @@
       ansible.builtin.import_tasks: ../tasks/fail.yml
       vars:
         _hf_error: >-
-          {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.fault }}. {{ _hf_back.msg | default('The cluster serves requests again') }}
+          {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.fault }}. {{ _hf_back.msg
+          | default('The cluster serves requests again') }}

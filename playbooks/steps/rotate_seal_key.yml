@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Part of rekey. These plays have no hosts without holdfast_rotate_seal_key. At every moment, seal.key or previous.seal.key opens the cluster,
-# and build gives the servers both. An interrupted run therefore loses nothing, and the next run continues with the same new key.
+# Part of rekey. These plays have no hosts without holdfast_rotate_seal_key. At every moment, seal.key or
+# previous.seal.key opens the cluster, and build gives the servers both. An interrupted run therefore loses nothing, and
+# the next run continues with the same new key.
 - name: Make a new seal key
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='rotating') }}"
   strategy: linear
@@ -73,8 +74,9 @@
     - name: Keep the old key while it is needed
       ansible.builtin.fail:
         msg: >-
-          Every server has the new seal key, but the old one still protects the root key. Keep {{ holdfast_plan.previous_seal_key }}. The
-          log of the leader says why; remove the cause, and run this playbook again
+          Every server has the new seal key, but the old one still protects the root key. Keep
+          {{ holdfast_plan.previous_seal_key }}. The log of the leader says why; remove the cause, and run this playbook
+          again
       run_once: true
       when: _hf_new_key is failed
 

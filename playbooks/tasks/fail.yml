@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Fails the run, and quotes the servers' logs if they may explain why. The error is _hf_error or, in a rescue, that of the failed task.
+# Fails the run, and quotes the servers' logs if they may explain why. The error is _hf_error or, in a rescue, that of
+# the failed task.
 - name: Find the hosts whose logs may explain the failure
   holdfast.raft.cluster_plan:
     step: rescue

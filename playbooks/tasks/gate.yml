@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # The restart check. A server may restart if enough other voters are healthy and up to date; see check_restart in
-# plugins/module_utils/_raft/planner.py. The result is valid only for a moment, so this comes directly before the restart.
+# plugins/module_utils/_raft/planner.py. The result is valid only for a moment, so this comes directly before the
+# restart.
 #
-# A run on another controller may get the same result at the same time. Each run therefore takes the restart lock on the leader's host,
-# and has to stop its server before the lock expires.
+# A run on another controller may get the same result at the same time. Each run therefore takes the restart lock on the
+# leader's host, and has to stop its server before the lock expires.
 - name: Wait until this server can restart without quorum loss
   holdfast.raft.raft_gate:
     members: "{{ holdfast_plan.url_of }}"
@@ -22,7 +23,9 @@
       - -s
       - "{{ holdfast_plan.members[_hf_leader_host].turn_file }}"
       - "{{ holdfast_plan.turn.holder }}"
-      - "{{ holdfast_plan.turn.description }} restarts {{ inventory_hostname }}, since {{ now(utc=true, fmt='%H:%M:%S') }} UTC"
+      - >-
+        {{ holdfast_plan.turn.description }} restarts {{ inventory_hostname }}, since
+        {{ now(utc=true, fmt='%H:%M:%S') }} UTC
       - "{{ holdfast_plan.turn.seconds }}"
       - "{{ holdfast_plan.turn.timeout }}"
     stdin: "{{ lookup('ansible.builtin.file', 'turn.sh') }}"
@@ -44,8 +47,8 @@
   ansible.builtin.assert:
     that: _hf_turn.rc | default(0) != 75
     fail_msg: >-
-      {{ _hf_turn.stdout | default('') }}. Two restarts at once could cause quorum loss, so {{ inventory_hostname }} was not restarted. Run this again
-      when the other one has ended
+      {{ _hf_turn.stdout | default('') }}. Two restarts at once could cause quorum loss, so {{ inventory_hostname }} was
+      not restarted. Run this again when the other one has ended
     quiet: true
   when: _hf_turn is not skipped
 

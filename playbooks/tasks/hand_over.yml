@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Some settings fail only on the leader. So the last server with the old configuration restarts only once another one has led.
-# If none can, the play ends, and steps/roll_back.yml undoes the change.
+# Some settings fail only on the leader. So the last server with the old configuration restarts only once another one
+# has led. If none can, the play ends, and steps/roll_back.yml undoes the change.
 - name: Let a server with the new configuration lead
   block:
     - name: Run the restart check, and move leadership away

@@ -8,7 +8,8 @@
     non_voter: "{{ _hf_me.non_voter }}"
     leader_api_addr: "{{ _hf_leader_url }}"
     leader_ca_cert_file: "{{ holdfast_plan.api.ca_cert }}"
-    leader_tls_servername: "{{ holdfast_leader_tls_servername | default(holdfast_tls_server_name, true) | default(omit, true) }}"
+    leader_tls_servername: >-
+      {{ holdfast_leader_tls_servername | default(holdfast_tls_server_name, true) | default(omit, true) }}
     auto_join: "{{ holdfast_auto_join | default(omit, true) }}"
     auto_join_scheme: "{{ holdfast_auto_join_scheme | default(omit, true) }}"
     auto_join_port: "{{ holdfast_auto_join_port | default(omit, true) }}"

@@ -36,7 +36,8 @@
         step: end
         listen: "{{ _hf_ports.listen }}"
         blocked: >-
-          {{ holdfast_plan.port_checks | map('extract', hostvars, ['_hf_connected', 'failures']) | map('dict2items') | flatten
+          {{ holdfast_plan.port_checks | map('extract', hostvars, ['_hf_connected', 'failures'])
+             | map('dict2items') | flatten
              | map(attribute='value.source') | select | unique | list }}
       register: _hf_listened
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Removes the firewall rules for former members and addresses. The cluster works with them, so a failure is only a warning.
+# Removes the firewall rules for former members and addresses. The cluster works with them, so a failure is only a
+# warning.
 - name: Remove the outdated firewall rules
   holdfast.raft.firewall_rules:
     cluster_name: "{{ holdfast_plan.name }}"
@@ -17,6 +18,6 @@
 - name: Warn about firewall rules that may remain
   ansible.builtin.debug:
     msg: >-
-      WARNING: If {{ inventory_hostname }} has firewall rules for former members, they stay until the playbook build removes them:
-      {{ _hf_pruned.msg | default('the host cannot be reached') }}
+      WARNING: If {{ inventory_hostname }} has firewall rules for former members, they stay until the playbook build
+      removes them: {{ _hf_pruned.msg | default('the host cannot be reached') }}
   when: _hf_pruned is failed or _hf_pruned is unreachable

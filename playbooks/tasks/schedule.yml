@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Installs or removes this host's snapshot job, and runs it once. With _hf_snapshot_now, the leader stores a snapshot even if none is due.
+# Installs or removes this host's snapshot job, and runs it once. With _hf_snapshot_now, the leader stores a snapshot
+# even if none is due.
 - name: Schedule the snapshots
   holdfast.raft.snapshot_job:
     cluster_name: "{{ holdfast_plan.name }}"
@@ -18,8 +19,8 @@
 - name: Warn that no snapshot was stored
   ansible.builtin.debug:
     msg: >-
-      WARNING: no snapshot was stored, because none of this run's hosts is the leader. Unseal the cluster if necessary, and run the playbook
-      holdfast.raft.snapshot_schedule without --limit
+      WARNING: no snapshot was stored, because none of this run's hosts is the leader. Unseal the cluster if necessary,
+      and run the playbook holdfast.raft.snapshot_schedule without --limit
   run_once: true
   when:
     - holdfast_plan.schedule == 'present'
@@ -27,4 +28,5 @@
     - _hf_jobs | length > 0
     - _hf_jobs | selectattr('leader', 'defined') | selectattr('leader') | list | length == 0
   vars:
-    _hf_jobs: "{{ ansible_play_hosts | map('extract', hostvars, '_hf_job') | select('defined') | reject('skipped') | list }}"
+    _hf_jobs: >-
+      {{ ansible_play_hosts | map('extract', hostvars, '_hf_job') | select('defined') | reject('skipped') | list }}

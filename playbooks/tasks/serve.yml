@@ -16,6 +16,7 @@
         members: "{{ holdfast_plan.url_of }}"
         node_id: "{{ _hf_me.node_id }}"
         state: serving
-        cluster_addr: "{{ _hf_me.cluster_addr if not holdfast_plan.service else omit }}"  # unknown for unmanaged servers
+        # unknown for unmanaged servers
+        cluster_addr: "{{ _hf_me.cluster_addr if not holdfast_plan.service else omit }}"
         leave_sealed: "{{ _hf_leave_sealed }}"
         wait_timeout: "{{ _hf_wait_timeout }}"

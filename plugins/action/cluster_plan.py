@@ -36,7 +36,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import PLANNING_STEPS, is_first_step, run_step
 
-# Every playbook begins with this plugin, which Ansible imports before it starts any worker. These modules run for each server.
+# Every playbook begins with this plugin, which Ansible imports before it starts any worker. These modules run for each
+# server.
 preload("raft_gate", "raft_info", "raft_join", "raft_unseal")
 
 
@@ -49,10 +50,16 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result: Values = super().run(tmp, task_vars)
         values = task_vars or {}
         _result, options = self.validate_argument_spec(argument_spec=self.spec)
-        given = WithLocalDefaults(values["inventory_hostname"], Templated(without_role_defaults(values), self._templar.template))
+        given = WithLocalDefaults(
+            values["inventory_hostname"], Templated(without_role_defaults(values), self._templar.template)
+        )
         earlier = t.cast(PlanResult, given.get("holdfast_plan") or {})
         if not options.get("playbook") and not earlier:
-            return {**result, "failed": True, "msg": "there is no plan of this cluster: run the playbook from its beginning"}
+            return {
+                **result,
+                "failed": True,
+                "msg": "there is no plan of this cluster: run the playbook from its beginning",
+            }
         plan = Plan(
             playbook=options.get("playbook") or earlier["playbook"],
             variables=RunVariables(given),
@@ -72,11 +79,19 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 self._variables.check(plan)
                 if warning := installed.warning(plan, self._generated.paths()):
                     self._display.warning(warning, formatted=True)  # Older versions would wrap the command in it.
-            return {**result, "changed": False, **self._run_step(plan, options["step"], earlier, use_controller(self, values))}
+            return {
+                **result,
+                "changed": False,
+                **self._run_step(plan, options["step"], earlier, use_controller(self, values)),
+            }
         except (AnsibleError, RaftError) as exc:
             return {**result, "failed": True, "msg": with_needed_policies(str(exc), plan.playbook)}
         except OSError as exc:
-            return {**result, "failed": True, "msg": f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again"}
+            return {
+                **result,
+                "failed": True,
+                "msg": f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again",
+            }
         finally:
             installed.discard_generated(self._generated.by_password_lookup())
 

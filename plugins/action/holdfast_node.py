@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of holdfast_node: validates the options, reads certificates and keys, and copies the archive to the host."""
+"""Action plugin of holdfast_node: validates the options, reads certificates and keys, and copies the archive to the
+host.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,11 @@ from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node import NodeTask
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, is_controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import check_offered, install_package, package_offered
+from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import (
+    check_offered,
+    install_package,
+    package_offered,
+)
 
 MODULE = "holdfast.raft.holdfast_node"
 
@@ -36,7 +42,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
         self._task_vars = task_vars
-        task = NodeTask(self, task_vars, bool(self._task.check_mode), self._templar, self._loader, self._display.warning)
+        task = NodeTask(
+            self, task_vars, bool(self._task.check_mode), self._templar, self._loader, self._display.warning
+        )
         if self._task._role is not None:
             task.check_role_variables(options)
         return task.run(options, self._task.args)
@@ -44,7 +52,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def processor(self) -> str:
         done = self._low_level_execute_command("uname -m", sudoable=False)
         if done["rc"] or not done["stdout"].split():
-            raise RaftError(f"this host does not tell its processor with `uname -m`: {done['stderr'].strip()}. Nothing was changed")
+            raise RaftError(
+                f"this host does not tell its processor with `uname -m`: {done['stderr'].strip()}. Nothing was changed"
+            )
         return str(done["stdout"].split()[-1])
 
     def execute(self, arguments: Values) -> Values:
@@ -60,7 +70,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         install_package(self, self._task_vars, package)
 
     def upload(self, archive: str) -> str:
-        """Copy the installation file `archive` to the managed host unless it is the controller itself, and return its path there."""
+        """Copy the installation file `archive` to the managed host unless it is the controller itself, and return its
+        path there.
+        """
         if self._connection.transport == "local" and not self._play_context.become:
             return archive
         shell = self._connection._shell

@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of raft_drill: gathers the keys and files on the controller, and sends them with the drill's program to the host."""
+"""Action plugin of raft_drill: gathers the keys and files on the controller, and sends them with the drill's program to
+the host.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +25,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         values, sources = task_vars or {}, [["path", "schedule"]]
-        _result, options = self.validate_argument_spec(argument_spec=SPEC, required_one_of=sources, mutually_exclusive=sources)
+        _result, options = self.validate_argument_spec(
+            argument_spec=SPEC, required_one_of=sources, mutually_exclusive=sources
+        )
         place = {name: options[name] for name in ("location", "python", "package")}
         connect = functools.partial(SandboxHost, self, values, **place)
         variables = RunVariables(Templated(values, self._templar.template))

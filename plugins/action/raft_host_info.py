@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of raft_host_info: reports a host that cannot be inspected in the result, instead of failing the task."""
+"""Action plugin of raft_host_info: reports a host that cannot be inspected in the result, instead of failing the
+task.
+"""
 
 from __future__ import annotations
 

@@ -6,8 +6,9 @@
 
 meta/runtime.yml binds the modules to it. It is named after one of them because every action plugin needs a module.
 
-If the variable `holdfast_api` is a dictionary, it supplies the options that the task leaves out. The module then runs on the controller
-without `become`, unless the task has `delegate_to`. Such a task needs no address or keys, and it works while its host is unreachable.
+If the variable `holdfast_api` is a dictionary, it supplies the options that the task leaves out. The module then runs
+on the controller without `become`, unless the task has `delegate_to`. Such a task needs no address or keys, and it
+works while its host is unreachable.
 """
 
 from __future__ import annotations
@@ -17,7 +18,12 @@ from ansible.plugins.action.normal import ActionModule as NormalAction
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter, _forecast
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import add_needed_policies, moves_to_controller
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, use_controller, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
+    Templated,
+    Values,
+    use_controller,
+    with_api_defaults,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import (
     can_serve_cipher,
@@ -45,7 +51,9 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:
-                self._task.args["converter"] = _converter.install(RunVariables(Templated(values, self._templar.template)))
+                self._task.args["converter"] = _converter.install(
+                    RunVariables(Templated(values, self._templar.template))
+                )
                 with serve_cipher(self):
                     result = super().run(tmp, values)
             except RaftError as exc:

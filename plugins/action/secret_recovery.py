@@ -2,7 +2,8 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of secret_recovery: reads items from a snapshot on the task's host, and writes them from the controller.
+"""Action plugin of secret_recovery: reads items from a snapshot on the task's host, and writes them from the
+controller.
 
 The values stay in this process. A module would get them through a file.
 """
@@ -60,7 +61,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         variables = self._variables
         options, keys = search_inputs(variables, self._loader)
         host = SandboxHost(self, self._values, location=self.validate_argument_spec(argument_spec=SPEC)[1]["location"])
-        self._has_installed = host.require("bwrap", *(["rclone"] if options["schedule"] else []), check_mode=self._task.check_mode)
+        self._has_installed = host.require(
+            "bwrap", *(["rclone"] if options["schedule"] else []), check_mode=self._task.check_mode
+        )
         opener = Opener(host, options, keys, before)
 
         def open_snapshot(name: str, sought: t.Sequence[str]) -> Snapshot:
@@ -68,7 +71,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             self._display.display(self._activity)
             return opener.open(name, sought)
 
-        return search(open_snapshot, items, variables.number("holdfast_items_max_snapshots", MAX_SNAPSHOTS), self._display.warning)
+        return search(
+            open_snapshot, items, variables.number("holdfast_items_max_snapshots", MAX_SNAPSHOTS), self._display.warning
+        )
 
     def _client_options(self) -> t.Any:
         """Return the options for the API as a module has them, with their defaults from the environment."""

@@ -16,7 +16,12 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.snapshot_job import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.snapshot_job import apply_job
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, run_module, use_controller, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
+    Values,
+    run_module,
+    use_controller,
+    with_api_defaults,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
 
@@ -36,7 +41,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "failed": True, "msg": str(exc)}
 
     def _run(self, task_vars: Values) -> Values:
-        _result, options = self.validate_argument_spec(argument_spec=SPEC, required_if=[("state", "present", ("url", "schedule"))])
+        _result, options = self.validate_argument_spec(
+            argument_spec=SPEC, required_if=[("state", "present", ("url", "schedule"))]
+        )
         return apply_job(
             options,
             read_api=lambda: self._templar.template(task_vars.get("holdfast_api")) or {},
@@ -48,7 +55,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _call(self, options: Values, given: Values, task_vars: Values) -> Values:
         arguments = {name: value for name, value in options.items() if value is not None}
         return explain_old_python(
-            self._execute_module("holdfast.raft.snapshot_job", {**arguments, "_given": json.dumps(given)}, task_vars=task_vars)
+            self._execute_module(
+                "holdfast.raft.snapshot_job", {**arguments, "_given": json.dumps(given)}, task_vars=task_vars
+            )
         )
 
     def _new_token(self, api: Values, task_vars: Values) -> str:
@@ -57,7 +66,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         options = {"host": task_vars["inventory_hostname"], "policy": POLICY.read_text(encoding="utf-8")}
         try:
             values = use_controller(self, task_vars)
-            return str(run_module(self, values, "snapshot_token", **with_api_defaults("snapshot_token", options, api))["client_token"])
+            return str(
+                run_module(self, values, "snapshot_token", **with_api_defaults("snapshot_token", options, api))[
+                    "client_token"
+                ]
+            )
         finally:
             self._remove_tmp_path(self._connection._shell.tmpdir)
             self._connection = host_connection

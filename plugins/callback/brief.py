@@ -14,8 +14,8 @@ version_added: 0.2.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - Shows one line for each play, the output of M(ansible.builtin.debug) tasks, warnings and failures. The text of an error is shown once,
-    even if several hosts or tasks report it.
+  - Shows one line for each play, the output of M(ansible.builtin.debug) tasks, warnings and failures. The text of an
+    error is shown once, even if several hosts or tasks report it.
   - Names a task that has been running for a while. A play whose tasks are all skipped is not shown.
   - With C(--check), it names the tasks that would change something. With C(--diff), it shows the differences.
   - The C(make) targets in a checkout use this callback unless C(VERBOSE=1) is set.
@@ -23,8 +23,8 @@ requirements:
   - Set as C(stdout_callback), or in the environment as C(ANSIBLE_STDOUT_CALLBACK=holdfast.raft.brief).
 options:
   progress_seconds:
-    description: Seconds that a task may run without output before it is named. Reminders for the same task take twice as long. With V(0),
-      there are none.
+    description: Seconds that a task may run without output before it is named. Reminders for the same task take twice
+      as long. With V(0), there are none.
     type: float
     default: 15
     version_added: 0.3.0
@@ -71,19 +71,27 @@ class CallbackModule(CallbackBase):
         """Start the thread that reports progress. Ansible calls no callback while a task runs."""
         self._ended.set()
         self._ended = threading.Event()
-        threading.Thread(target=self._report_progress, args=(self.get_option("progress_seconds"), self._ended), daemon=True).start()
+        threading.Thread(
+            target=self._report_progress, args=(self.get_option("progress_seconds"), self._ended), daemon=True
+        ).start()
 
     def v2_playbook_on_stats(self, stats: t.Any) -> None:
         self._ended.set()
 
     def v2_playbook_on_play_start(self, play: t.Any) -> None:
-        """Remember the play. Its name is printed once a task does some work, so that a play with nothing to do prints nothing."""
+        """Remember the play.
+
+        Its name is printed once a task does some work, so that a play with nothing to do prints nothing.
+        """
         self._play, self._heading, self._running = play, "", None
 
     def v2_runner_on_start(self, host: t.Any, task: t.Any) -> None:
         """Note the play's heading, with the host if it runs on one at a time, and the task for the progress lines."""
         if play := self._play:
-            self._play, self._heading = None, f"- {play.get_name().strip()}{f': {host.get_name()}' if play.serial in (1, [1]) else ''}"
+            self._play, self._heading = (
+                None,
+                f"- {play.get_name().strip()}{f': {host.get_name()}' if play.serial in (1, [1]) else ''}",
+            )
         self._failed_items.pop(host.get_name(), None)
         name = _name(task)
         if _is_action(task, "pause"):  # It may be waiting at a prompt.
@@ -133,7 +141,8 @@ class CallbackModule(CallbackBase):
         """Print the host and the task, and each error that has not been printed yet."""
         failed = self._failed_items.pop(result._host.get_name(), [result._result])
         errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
-        begun = [known.rstrip(".") + ". " for known in self._errors]  # A later task may add the errors in the servers' logs.
+        # A later task may add the errors in the servers' logs.
+        begun = [known.rstrip(".") + ". " for known in self._errors]
         self._errors.update(errors)
         errors = [next((text[len(known) :] for known in begun if text.startswith(known)), text) for text in errors]
         heading = f"{result._host.get_name()}: {_name(result._task)}: {what}"
@@ -151,7 +160,11 @@ class CallbackModule(CallbackBase):
             running, now = self._running, time.monotonic()
             if running and now - running[1] >= SKIPPING_S:
                 self._announce()
-            if running and seconds > 0 and now - max(self._last_output, running[1]) >= (2 * seconds if running == reported else seconds):
+            if (
+                running
+                and seconds > 0
+                and now - max(self._last_output, running[1]) >= (2 * seconds if running == reported else seconds)
+            ):
                 reported = running
                 self._print(f"  running: {running[0]} ({now - running[1]:.0f} s)")
 

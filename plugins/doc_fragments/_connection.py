@@ -14,28 +14,30 @@ class ModuleDocFragment:
 requirements:
   - requests
 notes:
-  - The module calls the API from the host where it runs. Run it on the controller (C(delegate_to=localhost), C(become=false)), which has
-    the credentials and the CA.
-  - If the variable C(holdfast_api) is set, the module runs on the controller automatically, unless the task has C(delegate_to). The
-    variable is a dictionary with C(url), C(ca_cert), C(tls_server_name), C(token), C(token_file), C(token_command), C(shares_file) and
-    C(shares_command). It supplies the options that the task does not set.
-  - Servers report the addresses of their leader and of each other. The module sends no token or key to a reported C(http) address, unless
-    O(url) includes that address or has only C(http) addresses. If this rules out the leader, its requests go through the server that
-    reported it.
+  - The module calls the API from the host where it runs. Run it on the controller (C(delegate_to=localhost),
+    C(become=false)), which has the credentials and the CA.
+  - If the variable C(holdfast_api) is set, the module runs on the controller automatically, unless the task has
+    C(delegate_to). The variable is a dictionary with C(url), C(ca_cert), C(tls_server_name), C(token), C(token_file),
+    C(token_command), C(shares_file) and C(shares_command). It supplies the options that the task does not set.
+  - Servers report the addresses of their leader and of each other. The module sends no token or key to a reported
+    C(http) address, unless O(url) includes that address or has only C(http) addresses. If this rules out the leader,
+    its requests go through the server that reported it.
   - In check mode, a server may not be ready because an earlier task of this collection only predicted its start,
     initialisation, join or unsealing. The module then checks what it can. It reports the rest in a warning and as
     C(unchecked) in its result, where other values may be empty or missing.
-  - C(BAO_*) environment variables, such as E(BAO_ADDR), take precedence over their C(VAULT_*) equivalents, such as E(VAULT_ADDR).
+  - C(BAO_*) environment variables, such as E(BAO_ADDR), take precedence over their C(VAULT_*) equivalents, such as
+    E(VAULT_ADDR).
 options:
   ca_cert:
     description:
       - A file with the CA certificates that verify the servers' certificates.
-      - Defaults to E(BAO_CACERT) or E(VAULT_CACERT), then to the system's CAs (OpenSSL's default locations, which E(SSL_CERT_FILE)
-        overrides).
+      - Defaults to E(BAO_CACERT) or E(VAULT_CACERT), then to the system's CAs (OpenSSL's default locations, which
+        E(SSL_CERT_FILE) overrides).
     type: path
   decrypted_files:
     description:
-      - Do not set this option. The collection uses it to pass in key files and token files that are encrypted with Ansible Vault.
+      - Do not set this option. The collection uses it to pass in key files and token files that are encrypted with
+        Ansible Vault.
       - Such files are decrypted when the task runs on the controller.
     type: dict
     version_added: 0.3.0
@@ -78,8 +80,10 @@ options:
     default: 30.0
   use_proxy:
     description:
-      - Whether to use the environment's proxy settings and C(.netrc). A cluster's API addresses are nearly always reached directly.
-      - Either way, only this module's options decide which CAs are trusted. E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE) are ignored.
+      - Whether to use the environment's proxy settings and C(.netrc). A cluster's API addresses are nearly always
+        reached directly.
+      - Either way, only this module's options decide which CAs are trusted. E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE)
+        are ignored.
     type: bool
     default: false
 """
@@ -98,7 +102,8 @@ options:
 options:
   url:
     description:
-      - API addresses of members of one cluster, such as C(https://10.0.0.1:8200). One reachable member is enough to find the leader.
+      - API addresses of members of one cluster, such as C(https://10.0.0.1:8200). One reachable member is enough to
+        find the leader.
       - Defaults to E(BAO_ADDR) or E(VAULT_ADDR), split at commas.
     type: list
     elements: str
@@ -114,19 +119,23 @@ options:
     type: str
   token_file:
     description:
-      - A file that contains the token, on the host where the module runs. This keeps the token out of Ansible variables.
+      - A file that contains the token, on the host where the module runs. This keeps the token out of Ansible
+        variables.
       - The file holds either the token alone or the JSON with C(root_token) that M(holdfast.raft.raft_bootstrap) saved.
       - Takes precedence over O(token).
     type: path
   token_command:
     description:
-      - A command that prints the token in a format that O(token_file) accepts. It is called with the extra argument C(read).
+      - A command that prints the token in a format that O(token_file) accepts. It is called with the extra argument
+        C(read).
       - Takes precedence over O(token_file).
     type: list
     elements: str
   namespace:
     description:
-      - The namespace for the requests. It is rarely needed, because nearly all of this collection's requests go to the root namespace.
-      - In M(holdfast.raft.acl_policy) it defaults to E(BAO_NAMESPACE) or E(VAULT_NAMESPACE). The other modules ignore these variables.
+      - The namespace for the requests. It is rarely needed, because nearly all of this collection's requests go to the
+        root namespace.
+      - In M(holdfast.raft.acl_policy) it defaults to E(BAO_NAMESPACE) or E(VAULT_NAMESPACE). The other modules ignore
+        these variables.
     type: str
 """

@@ -15,8 +15,8 @@ options:
   location:
     description:
       - Where the server is on its host. An empty value means the default.
-      - Without O(location.service), the server is one that M(holdfast.raft.holdfast_node) installed. The other values are then that
-        module's options of the same names.
+      - Without O(location.service), the server is one that M(holdfast.raft.holdfast_node) installed. The other values
+        are then that module's options of the same names.
     type: dict
     required: true
     suboptions:
@@ -24,8 +24,8 @@ options:
         description: The systemd unit of a server that was installed without this collection.
         type: str
       storage_path:
-        description: With O(location.service), the C(path) of the server's Raft storage. By default, it is read from the configuration
-          that the unit's command names.
+        description: With O(location.service), the C(path) of the server's Raft storage. By default, it is read from the
+          configuration that the unit's command names.
         type: str
       cluster_name:
         description: The name of the cluster.

@@ -20,13 +20,14 @@ options:
     elements: str
   shares_file:
     description:
-      - A file with the unseal keys, on the host where the module runs. It holds the output of M(holdfast.raft.raft_bootstrap) or
-        C(operator init) (JSON or text), or one key per line.
-      - A PGP-encrypted key (see O(holdfast.raft.raft_bootstrap#module:share_dir)) is decrypted with C(gpg) and the keyring on that host.
+      - A file with the unseal keys, on the host where the module runs. It holds the output of
+        M(holdfast.raft.raft_bootstrap) or C(operator init) (JSON or text), or one key per line.
+      - A PGP-encrypted key (see O(holdfast.raft.raft_bootstrap#module:share_dir)) is decrypted with C(gpg) and the
+        keyring on that host.
     type: path
   shares_command:
-    description: A command that prints the unseal keys in a format that O(shares_file) accepts. It is called with the extra argument
-      C(read).
+    description: A command that prints the unseal keys in a format that O(shares_file) accepts. It is called with the
+      extra argument C(read).
     type: list
     elements: str
 """

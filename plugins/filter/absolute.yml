@@ -7,7 +7,8 @@ DOCUMENTATION:
   author:
     - The holdfast developers (@holdfast)
   description:
-    - Modules on the controller run in the playbook's directory, so a relative path would refer to a different file there.
+    - Modules on the controller run in the playbook's directory, so a relative path would refer to a different file
+      there.
     - A leading C(~) expands to the user's home directory. An empty path stays empty.
   options:
     _input:

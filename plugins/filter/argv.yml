@@ -6,7 +6,8 @@ DOCUMENTATION:
   version_added: 0.1.0
   deprecated:
     removed_at_date: '9999-12-31'
-    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a
+      placeholder.
     alternative: Write the command as a list.
   author:
     - The holdfast developers (@holdfast)

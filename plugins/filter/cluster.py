@@ -40,7 +40,10 @@ def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.S
     For the hosts that take part in the run (`present`), the description includes the state that the role found on them.
     """
     hostvars = HostsWithLocalDefaults(hostvars)
-    return [inventory_hosts.preflight_host(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
+    return [
+        inventory_hosts.preflight_host(Member.of(host, hostvars[host]), hostvars[host], host in present)
+        for host in hosts
+    ]
 
 
 def ephemeral(path: str) -> str:

@@ -6,14 +6,16 @@ DOCUMENTATION:
   version_added: 0.1.0
   deprecated:
     removed_at_date: '9999-12-31'
-    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a
+      placeholder.
     alternative: Run the playbook C(holdfast.raft.build), which checks this itself.
   author:
     - The holdfast developers (@holdfast)
   description:
-    - Compares the node IDs, API addresses and cluster addresses of all hosts, and the listeners and directories of hosts on the same
-      machine.
-    - Different spellings of one value count as equal. A listener on all addresses conflicts with a listener on a single address.
+    - Compares the node IDs, API addresses and cluster addresses of all hosts, and the listeners and directories of
+      hosts on the same machine.
+    - Different spellings of one value count as equal. A listener on all addresses conflicts with a listener on a single
+      address.
   positional: _input, hosts
   options:
     _input:

@@ -6,12 +6,14 @@ DOCUMENTATION:
   short_description: Explain why a path on the controller would be lost after an AWX job
   deprecated:
     removed_at_date: '9999-12-31'
-    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a
+      placeholder.
     alternative: Run the playbooks of this collection, which check this themselves.
   author:
     - The holdfast developers (@holdfast)
   description:
-    - AWX runs each job in a container and discards it afterwards. Files that must persist belong on a path that is mounted into it.
+    - AWX runs each job in a container and discards it afterwards. Files that must persist belong on a path that is
+      mounted into it.
   options:
     _input:
       description: The path.

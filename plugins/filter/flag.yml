@@ -6,8 +6,8 @@ DOCUMENTATION:
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
-  description: Treats an empty value as not set. Surveys and extra variables such as C(name=$UNSET) produce empty values, which the
-    C(bool) filter would turn into false.
+  description: Treats an empty value as not set. Surveys and extra variables such as C(name=$UNSET) produce empty
+    values, which the C(bool) filter would turn into false.
   positional: _input, default
   options:
     _input:

@@ -21,7 +21,8 @@ DOCUMENTATION:
       elements: str
       required: true
     playbook:
-      description: Reject variables that only apply when the roles are used directly, and that this collection's playbooks would ignore.
+      description: Reject variables that only apply when the roles are used directly, and that this collection's
+        playbooks would ignore.
       type: bool
       default: false
 

@@ -6,8 +6,8 @@ DOCUMENTATION:
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
-  description: Extra variables and AWX surveys pass lists as strings. A string is split at commas and spaces. An empty string gives an
-    empty list.
+  description: Extra variables and AWX surveys pass lists as strings. A string is split at commas and spaces. An empty
+    string gives an empty list.
   options:
     _input:
       description: A list or a string.

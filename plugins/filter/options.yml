@@ -6,13 +6,15 @@ DOCUMENTATION:
   version_added: 0.1.0
   deprecated:
     removed_at_date: '9999-12-31'
-    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a
+      placeholder.
     alternative: Build the options from C(ansible_inventory_sources).
   author:
     - The holdfast developers (@holdfast)
   description:
     - Returns the inventories and the C(-e) arguments of the current C(ansible-playbook) run, quoted for a shell.
-    - Individual variables are included only if they name a location, such as O(ignore:holdfast_home). Others may be secrets.
+    - Individual variables are included only if they name a location, such as O(ignore:holdfast_home). Others may be
+      secrets.
   options:
     _input:
       description: The inventories, from C(ansible_inventory_sources).

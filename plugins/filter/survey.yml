@@ -6,12 +6,13 @@ DOCUMENTATION:
   version_added: 0.1.0
   deprecated:
     removed_at_date: '9999-12-31'
-    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+    why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a
+      placeholder.
     alternative: Use the filter P(holdfast.raft.members#filter) to list the servers.
   author:
     - The holdfast developers (@holdfast)
-  description: Returns the result of the filter P(holdfast.raft.members#filter) for each host. For hosts that take part in the run, it
-    adds what the planning step of the role P(holdfast.raft.holdfast_node#role) found there.
+  description: Returns the result of the filter P(holdfast.raft.members#filter) for each host. For hosts that take part
+    in the run, it adds what the planning step of the role P(holdfast.raft.holdfast_node#role) found there.
   positional: _input, hosts, present
   options:
     _input:

@@ -11,19 +11,21 @@ name: cluster
 short_description: Use the members of a running cluster as an inventory
 version_added: 0.1.0
 description:
-  - Reads the members of a Raft cluster of holdfast, OpenBao or Vault. Each member becomes a host, named O(host_prefix) plus its node ID.
+  - Reads the members of a Raft cluster of holdfast, OpenBao or Vault. Each member becomes a host, named O(host_prefix)
+    plus its node ID.
   - The name of the configuration file must end in C(holdfast.yml) or C(holdfast.yaml).
-  - Every host has the variables C(holdfast_voter), C(holdfast_role) (V(voter), V(learner) or V(non_voter)), C(holdfast_leader),
-    C(holdfast_healthy), C(holdfast_sealed) and C(holdfast_version). It also has the ID and address variables that this collection's
-    playbooks need.
-  - The group O(group) contains all members. The groups C(holdfast_leaders), C(holdfast_voters), C(holdfast_non_voters) and
-    C(holdfast_sealed_servers) contain subsets of them.
+  - Every host has the variables C(holdfast_voter), C(holdfast_role) (V(voter), V(learner) or V(non_voter)),
+    C(holdfast_leader), C(holdfast_healthy), C(holdfast_sealed) and C(holdfast_version). It also has the ID and address
+    variables that this collection's playbooks need.
+  - The group O(group) contains all members. The groups C(holdfast_leaders), C(holdfast_voters), C(holdfast_non_voters)
+    and C(holdfast_sealed_servers) contain subsets of them.
 author:
   - The holdfast developers (@holdfast)
 requirements:
   - requests
 notes:
-  - As in the modules, C(BAO_*) environment variables take precedence over C(VAULT_*) ones. An empty variable counts as not set.
+  - As in the modules, C(BAO_*) environment variables take precedence over C(VAULT_*) ones. An empty variable counts as
+    not set.
 extends_documentation_fragment:
   - constructed
   - inventory_cache
@@ -36,10 +38,11 @@ options:
   url:
     description:
       - API addresses of members. One reachable member is enough.
-      - The cluster does not report the API addresses of sealed or stopped members. The plugin looks for their hosts in this list, and
-        otherwise assumes that they use the same port as the other members.
-      - If several members report the same API address, such as that of a load balancer, their hosts are taken from their cluster
-        addresses. Their API addresses are looked for in this list, and otherwise assumed to be on the port below the cluster port.
+      - The cluster does not report the API addresses of sealed or stopped members. The plugin looks for their hosts in
+        this list, and otherwise assumes that they use the same port as the other members.
+      - If several members report the same API address, such as that of a load balancer, their hosts are taken from
+        their cluster addresses. Their API addresses are looked for in this list, and otherwise assumed to be on the
+        port below the cluster port.
     type: list
     elements: str
     required: true
@@ -53,8 +56,8 @@ options:
       - name: VAULT_TOKEN
       - name: BAO_TOKEN
   token_file:
-    description: A file with the token alone, or the JSON with C(root_token) that M(holdfast.raft.raft_bootstrap) saved. Takes precedence
-      over O(token).
+    description: A file with the token alone, or the JSON with C(root_token) that M(holdfast.raft.raft_bootstrap) saved.
+      Takes precedence over O(token).
     type: path
   ca_cert:
     description: A file with the CA certificates that verify the servers' certificates.
@@ -87,8 +90,8 @@ options:
     default: ""
   strict:
     description:
-      - Whether to fail if the members cannot be read (the cluster is sealed, is unreachable or rejects the token), or if an entry of
-        O(compose), O(groups) or O(keyed_groups) cannot be evaluated.
+      - Whether to fail if the members cannot be read (the cluster is sealed, is unreachable or rejects the token), or
+        if an entry of O(compose), O(groups) or O(keyed_groups) cannot be evaluated.
       - With V(false), a cluster that cannot be read causes a warning and adds no hosts.
     default: true
 """
@@ -137,7 +140,8 @@ def _ips(host: str) -> set[str]:
 def _view(cluster: Cluster) -> tuple[ClusterView, Client]:
     """Return the cluster's Raft membership and the client that has read it.
 
-    A load balancer may connect to a standby, which then names the load balancer as the leader. That standby forwards the requests.
+    A load balancer may connect to a standby, which then names the load balancer as the leader. That standby forwards
+    the requests.
     """
     try:
         return cluster.view(), cluster.leader(confirm=False)
@@ -165,7 +169,9 @@ def _read(cluster: Cluster) -> tuple[ClusterView, Client]:
         return _view(cluster)
     except Forbidden as exc:
         if not cluster.settings.token:
-            raise RaftError(f"{exc}. No token was given: set token_file, or BAO_TOKEN or VAULT_TOKEN in the environment") from exc
+            raise RaftError(
+                f"{exc}. No token was given: set token_file, or BAO_TOKEN or VAULT_TOKEN in the environment"
+            ) from exc
         raise RaftError(f"{exc}. {PERMISSION_HINT.format('sys/storage/raft/configuration')}") from exc
     except Unreachable as exc:
         nodes = read_nodes(cluster.urls, cluster.settings)
@@ -174,8 +180,8 @@ def _read(cluster: Cluster) -> tuple[ClusterView, Client]:
         if not any(node.sealed and node.initialized for node in nodes):
             raise
         raise RaftError(
-            f"{exc}. The playbook needs an inventory that names the hosts. To unseal without one, run: ansible localhost -m "
-            f"holdfast.raft.raft_unseal -a 'url={','.join(cluster.urls)} shares_file=FILE'"
+            f"{exc}. The playbook needs an inventory that names the hosts. To unseal without one, run: ansible "
+            f"localhost -m holdfast.raft.raft_unseal -a 'url={','.join(cluster.urls)} shares_file=FILE'"
         ) from exc
 
 
@@ -210,7 +216,9 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             self._add(dict(host))
 
     def _option(self, name: str, variable: str) -> t.Any:
-        """Return an option from the file or, as the modules do, from the first environment variable that is not empty."""
+        """Return an option from the file or, as the modules do, from the first environment variable that is not
+        empty.
+        """
         if self._given.get(name):
             return self.get_option(name)
         found = os.environ.get(f"BAO_{variable}") or os.environ.get(f"VAULT_{variable}")
@@ -237,13 +245,15 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         told = {server.node_id: server.api_address for server in view.servers}
         if view.leader and not view.leader.api_address:
             told[view.leader.node_id] = str(client.get("sys/leader").body.get("leader_address") or "")
-        addresses = own_api_addresses({server.node_id: (told[server.node_id], server.address) for server in view.servers}, urls, _ips)
+        addresses = own_api_addresses(
+            {server.node_id: (told[server.node_id], server.address) for server in view.servers}, urls, _ips
+        )
         unknown = [server.node_id for server in view.servers if server.node_id not in addresses]
         if view.unlisted:
             left = f", which does not show those of {', '.join(unknown)}" if unknown else ""
             self.display.warning(
-                f"the addresses of the members are taken from url{left}, since the cluster does not tell them: {view.unlisted}. "
-                f"{PERMISSION_HINT.format('sys/ha-status')}"
+                f"the addresses of the members are taken from url{left}, since the cluster does not tell them: "
+                f"{view.unlisted}. {PERMISSION_HINT.format('sys/ha-status')}"
             )
         elif unknown:
             self.display.warning(f"the API address of {', '.join(unknown)} is not known: add it to url")
@@ -251,10 +261,13 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             self.display.warning(f"holdfast_healthy and holdfast_role of some members are not known: {view.silence}")
         nodes = {node.url: node for node in read_nodes(list(addresses.values()), settings)}
         shared = shared_addresses(told.values())
-        if shared and (silent := [address for address in addresses.values() if not nodes[address.rstrip("/")].reachable]):
+        if shared and (
+            silent := [address for address in addresses.values() if not nodes[address.rstrip("/")].reachable]
+        ):
             self.display.warning(
-                f"several members report the API address {min(shared)}, so their own addresses were derived from their cluster addresses. "
-                f"These do not respond: {', '.join(silent)}. If they are wrong, add each member's own API address to url"
+                f"several members report the API address {min(shared)}, so their own addresses were derived from their "
+                f"cluster addresses. These do not respond: {', '.join(silent)}. If they are wrong, add each member's "
+                "own API address to url"
             )
         found = []
         for server in view.servers:
@@ -288,15 +301,23 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         """
         others = {host.name: host for host in self.inventory.hosts.values() if "holdfast_role" in host.vars}
         own = os.path.basename(path).split(".")[0]
-        way = f"give each cluster a host_prefix and a group of its own, such as 'host_prefix: {own}-' and 'group: {own}' in {path}"
+        way = (
+            f"give each cluster a host_prefix and a group of its own, such as 'host_prefix: {own}-' and 'group: {own}' "
+            f"in {path}"
+        )
         for name, host in hosts.items():
-            there, here = (str(found["holdfast_node_api_addr"]) for found in (others[name].vars if name in others else host, host))
+            there, here = (
+                str(found["holdfast_node_api_addr"]) for found in (others[name].vars if name in others else host, host)
+            )
             if there != here:
-                raise AnsibleParserError(f"two clusters in the inventory have a host named {name}, one at {there} and one at {here}: {way}")
+                raise AnsibleParserError(
+                    f"two clusters in the inventory have a host named {name}, one at {there} and one at {here}: {way}"
+                )
         group = self.inventory.add_group(self.get_option("group"))  # Ansible may sanitise the name.
         if any(name not in hosts and name in others for name in self.inventory.groups[group].host_names):
             self.display.warning(
-                f"the group {group} has the members of two clusters, which the playbooks would treat as one cluster: {way}"
+                f"the group {group} has the members of two clusters, which the playbooks would treat as one cluster: "
+                f"{way}"
             )
 
     def _add(self, variables: Host) -> None:

@@ -13,29 +13,30 @@ version_added: 0.1.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - Use this lookup in the C(hosts) keyword of a play. Without it, a misspelt or empty group or a missing inventory gives a successful run
-    that does nothing.
+  - Use this lookup in the C(hosts) keyword of a play. Without it, a misspelt or empty group or a missing inventory
+    gives a successful run that does nothing.
   - It also fails if C(--limit) excludes every host.
-  - If one of the collection's playbooks is imported beside other plays, or with tags or a condition, it is skipped instead, like any play
-    without hosts.
-  - It also fails if ansible-core is older than this collection supports, because the run would otherwise fail in the middle of a change.
+  - If one of the collection's playbooks is imported beside other plays, or with tags or a condition, it is skipped
+    instead, like any play without hosts.
+  - It also fails if ansible-core is older than this collection supports, because the run would otherwise fail in the
+    middle of a change.
 options:
   _terms:
     description:
       - The group that must contain hosts, followed by optional groups.
-      - An empty name means C(holdfast). If that group has no hosts, it means C(openbao) or C(vault), provided that only one of them has
-        hosts.
+      - An empty name means C(holdfast). If that group has no hosts, it means C(openbao) or C(vault), provided that only
+        one of them has hosts.
     type: list
     elements: str
     required: true
   planned:
-    description: A key of the plan that M(holdfast.raft.cluster_plan) made in an earlier play, such as C(restarting). The play runs on the
-      hosts listed under that key, in that order. The list may be empty.
+    description: A key of the plan that M(holdfast.raft.cluster_plan) made in an earlier play, such as C(restarting).
+      The play runs on the hosts listed under that key, in that order. The list may be empty.
     type: str
     version_added: 0.2.0
   lock:
-    description: With O(planned), wait until no other playbook on this machine is changing the cluster, then hold the lock until
-      C(ansible-playbook) exits.
+    description: With O(planned), wait until no other playbook on this machine is changing the cluster, then hold the
+      lock until C(ansible-playbook) exits.
     type: bool
     default: false
     version_added: 0.2.0
@@ -78,30 +79,32 @@ LISTS = ("syntax", "listhosts", "listtasks", "listtags")  # command-line options
 
 
 def outdated(version: str, needed: str) -> str:
-    """Return an error message if ansible-core `version` does not satisfy `needed` (such as `>=2.17.0`), or "" if it does."""
+    """Return an error message if ansible-core `version` does not satisfy `needed` (such as `>=2.17.0`), or "" if it
+    does.
+    """
     found, oldest = (tuple(map(int, re.findall(r"\d+", text)[:2])) for text in (version, needed))
     if found >= oldest:
         return ""
     return (
-        f"this is ansible-core {version}, and the collection holdfast.raft needs {'.'.join(map(str, oldest))} or later, so nothing was "
-        f"done: install a newer one beside it, with Python 3.10 or later (python3 -m venv {SUGGESTED_VENV} && "
-        f"{SUGGESTED_VENV}/bin/pip install "
-        f"ansible-core requests cryptography), and run the same command with {SUGGESTED_VENV}/bin/ansible-playbook"
+        f"this is ansible-core {version}, and the collection holdfast.raft needs {'.'.join(map(str, oldest))} or "
+        "later, so nothing was done: install a newer one beside it, with Python 3.10 or later (python3 -m venv "
+        f"{SUGGESTED_VENV} && {SUGGESTED_VENV}/bin/pip install ansible-core requests cryptography), and run the same "
+        f"command with {SUGGESTED_VENV}/bin/ansible-playbook"
     )
 
 
 def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, lock: bool | None) -> str:
     """Return an Ansible host pattern for the hosts that the playbook's plan (holdfast_plan) lists under `key`.
 
-    The newest plan in the group is used. An unreachable host may still hold an older plan. If a condition, `--tags` or `--start-at-task`
-    skipped the planning task, the pattern matches no host.
+    The newest plan in the group is used. An unreachable host may still hold an older plan. If a condition, `--tags` or
+    `--start-at-task` skipped the planning task, the pattern matches no host.
     """
     plans = [found for found in (hostvars[host].get("holdfast_plan") for host in group) if found]
     begin = context.CLIARGS.get("start_at_task")
     if not plans and begin and any(f"- name: {begin}\n" in path.read_text() for path in PLAYBOOKS.rglob("*.yml")):
         raise AnsibleLookupError(
-            f"the task {begin} needs the plan that is made at the start of the playbook, so nothing was changed: run the playbook "
-            "without --start-at-task. Completed steps are not repeated"
+            f"the task {begin} needs the plan that is made at the start of the playbook, so nothing was changed: run "
+            "the playbook without --start-at-task. Completed steps are not repeated"
         )
     plan = max(plans, key=lambda found: found.get("made", 0), default={})
     if lock and "home" in plan:
@@ -115,18 +118,21 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
 def _no_hosts_error(group: str, groups: t.Iterable[str]) -> str:
     names = ", ".join(sorted(name for name in groups if name not in ("all", "ungrouped"))) or "none"
     return (
-        f"the inventory has no host in the group {group} (groups: {names}). Give the right inventory with -i, or the name of "
-        "the group with -e holdfast_group=…"
+        f"the inventory has no host in the group {group} (groups: {names}). Give the right inventory with -i, or the "
+        "name of the group with -e holdfast_group=…"
     )
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """A lookup that returns the host pattern for a play, and fails if the inventory or `--limit` leaves it without hosts."""
+    """A lookup that returns the host pattern for a play, and fails if the inventory or `--limit` leaves it without
+    hosts.
+    """
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
         """Return the host pattern.
 
-        Raises AnsibleLookupError if ansible-core is too old or, except during a syntax check, if the pattern would match no host.
+        Raises AnsibleLookupError if ansible-core is too old or, except during a syntax check, if the pattern would
+        match no host.
         """
         if fault := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
             raise AnsibleLookupError(fault)

@@ -13,21 +13,22 @@ version_added: 0.1.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - Takes a lock and holds it until C(ansible-playbook) exits. Another playbook of the same user that needs the lock prints a message and
-    waits.
-  - Use it in a keyword that the main C(ansible-playbook) process templates, such as C(run_once). A worker process would release the lock
-    immediately.
+  - Takes a lock and holds it until C(ansible-playbook) exits. Another playbook of the same user that needs the lock
+    prints a message and waits.
+  - Use it in a keyword that the main C(ansible-playbook) process templates, such as C(run_once). A worker process would
+    release the lock immediately.
   - Does nothing in check mode.
 options:
   _terms:
     description:
       - A path that is unique to the cluster, such as the directory of its keys. Symbolic links are resolved.
-      - Without a path, only an AWX job takes a lock, on the C(holdfast_home) of the task's host. Jobs with that home then take turns.
+      - Without a path, only an AWX job takes a lock, on the C(holdfast_home) of the task's host. Jobs with that home
+        then take turns.
     type: list
     elements: str
   holder:
-    description: Return an identifier of the lock instead of taking it. Two runs with the same identifier never change the cluster at the
-      same time.
+    description: Return an identifier of the lock instead of taking it. Two runs with the same identifier never change
+      the cluster at the same time.
     type: bool
     default: false
 """
@@ -60,7 +61,9 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold, h
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """A lookup that takes the controller's lock for a cluster, so that only one playbook changes the cluster at a time."""
+    """A lookup that takes the controller's lock for a cluster, so that only one playbook changes the cluster at a
+    time.
+    """
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
         """Block until the lock is held, or return its identifier if `holder` is set."""
@@ -75,6 +78,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         """Return the cluster's home if this is an AWX job, and otherwise an empty string."""
         if in_execution_environment():
             with contextlib.suppress(AnsibleError):  # The plan reports a bad variable.
-                given = RunVariables(WithLocalDefaults(variables["inventory_hostname"], Templated(variables, self._templar.template)))
+                given = RunVariables(
+                    WithLocalDefaults(variables["inventory_hostname"], Templated(variables, self._templar.template))
+                )
                 return home_of(given, given.text("holdfast_cluster_name", "holdfast"))
         return ""

@@ -13,8 +13,8 @@ version_added: 0.3.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - With C(holdfast_local_dir), the playbooks and the role C(holdfast_node) run a test cluster on the controller. This lookup returns the
-    directories, addresses and other settings that they then use for the current host.
+  - With C(holdfast_local_dir), the playbooks and the role C(holdfast_node) run a test cluster on the controller. This
+    lookup returns the directories, addresses and other settings that they then use for the current host.
   - Variables that you have set yourself are left out. Without C(holdfast_local_dir), the result is empty.
 """
 
@@ -45,7 +45,9 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     # The last task's variables and their result. One task uses this lookup a dozen times.
     _last: t.ClassVar[tuple[object, dict[str, t.Any]]] = (None, {})
 
-    def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[dict[str, t.Any]]:
+    def run(
+        self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any
+    ) -> list[dict[str, t.Any]]:
         if not variables or local.VARIABLE not in variables:
             return [{}]
         if LookupModule._last[0] is not variables:

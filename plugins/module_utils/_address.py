@@ -17,8 +17,9 @@ Endpoint = t.Tuple[str, int]
 def url(address: t.Any, port: int = DEFAULT_PORT, keep: bool = True) -> str:
     """Return `address` as a canonical URL, with a port and with brackets around an IPv6 address.
 
-    `address` is a URL or a host, with or without a port. It may contain an IPv6 address without brackets, as `https://{{ ansible_host
-    }}:8200` produces. `port` is the default port. If `keep` is false, it also replaces a given port.
+    `address` is a URL or a host, with or without a port. It may contain an IPv6 address without brackets, as
+    `https://{{ ansible_host }}:8200` produces. `port` is the default port. If `keep` is false, it also replaces a given
+    port.
     """
     scheme, _sign, rest = str(address).strip().rpartition("://")
     parts = urlsplit(f"//{_bracketed(rest, bool(scheme))}")
@@ -31,7 +32,9 @@ def url(address: t.Any, port: int = DEFAULT_PORT, keep: bool = True) -> str:
 
 
 def listener(address: t.Any, port: int | None = None) -> str:
-    """Return the default listen address for a server that is reached at `address`: the wildcard address of the same IP family."""
+    """Return the default listen address for a server that is reached at `address`: the wildcard address of the same IP
+    family.
+    """
     host, found = endpoint(url(address))
     return f"{'[::]' if ':' in host else '0.0.0.0'}:{port or found}"
 
@@ -80,7 +83,9 @@ def overlap(one: Endpoint, other: Endpoint) -> bool:
     if one[1] != other[1]:
         return False
     hosts = {one[0], other[0]}
-    return len(hosts) == 1 or bool(hosts & {"", "::"}) or ("0.0.0.0" in hosts and not any(":" in host for host in hosts))
+    return (
+        len(hosts) == 1 or bool(hosts & {"", "::"}) or ("0.0.0.0" in hosts and not any(":" in host for host in hosts))
+    )
 
 
 def infer_api_addresses(
@@ -90,14 +95,17 @@ def infer_api_addresses(
 
     `members` maps each member to its API address ("" if unknown) and its cluster address. `ips` resolves a host name.
 
-    An unknown address is taken from an entry of `urls` on the same host. Failing that, the member is assumed to use the same API port as
-    all the others, or the same offset from its cluster port. Members that remain unknown are left out.
+    An unknown address is taken from an entry of `urls` on the same host. Failing that, the member is assumed to use the
+    same API port as all the others, or the same offset from its cluster port. Members that remain unknown are left out.
     """
     found = {name: api for name, (api, _cluster) in members.items() if api}
     taken = {endpoint(api) for api in found.values()}
     free = [address for address in urls if endpoint(address) not in taken]
     lost = {name: endpoint(cluster) for name, (api, cluster) in members.items() if not api}
-    hosts = {host: {host} | ips(host) for host in {endpoint(address)[0] for address in free} | {host for host, _port in lost.values()}}
+    hosts = {
+        host: {host} | ips(host)
+        for host in {endpoint(address)[0] for address in free} | {host for host, _port in lost.values()}
+    }
     distances = {_port_offset(members[name][1], api) for name, api in found.items()}
     usual = distances.pop() if len(distances) == 1 else 1
     for exactly in (True, False):  # Match by the usual port offset first, because several members may share a machine.
@@ -108,12 +116,19 @@ def infer_api_addresses(
             if name not in found and len(there) == 1 and (exactly or len(rivals) == 1):
                 found[name] = there[0]
                 free.remove(there[0])
-    schemes, ports = {address.split("://")[0] for address in found.values()}, {endpoint(address)[1] for address in found.values()}
+    schemes, ports = (
+        {address.split("://")[0] for address in found.values()},
+        {endpoint(address)[1] for address in found.values()},
+    )
     distances = {_port_offset(members[name][1], address) for name, address in found.items()}
     if len(schemes) == 1 and (len(ports) == 1 or len(distances) == 1):
         taken = {endpoint(address) for address in found.values()}
         for name, (_host, port) in lost.items():
-            guess = url(f"{min(schemes)}://{members[name][1]}", min(ports) if len(ports) == 1 else port - min(distances), keep=False)
+            guess = url(
+                f"{min(schemes)}://{members[name][1]}",
+                min(ports) if len(ports) == 1 else port - min(distances),
+                keep=False,
+            )
             if name not in found and endpoint(guess) not in taken:
                 found[name] = guess
     return found
@@ -126,11 +141,13 @@ def shared_addresses(addresses: t.Iterable[str]) -> set[str]:
     return {address for address in given if endpoints.count(endpoint(address)) > 1}
 
 
-def own_api_addresses(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips: t.Callable[[str], set[str]]) -> dict[str, str]:
+def own_api_addresses(
+    members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips: t.Callable[[str], set[str]]
+) -> dict[str, str]:
     """Map each member to the API address that leads to it alone. The arguments are those of `infer_api_addresses`.
 
-    An address that several members report counts as unknown. If nothing else reveals the right one, it is assumed to be on the port
-    below the member's cluster port, which is the servers' default.
+    An address that several members report counts as unknown. If nothing else reveals the right one, it is assumed to be
+    on the port below the member's cluster port, which is the servers' default.
     """
     shared = shared_addresses(api for api, _cluster in members.values())
     balancers = {endpoint(address) for address in shared}

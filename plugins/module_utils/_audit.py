@@ -53,19 +53,27 @@ class Device:
         """Parse a device from a dictionary. Raises RaftError, whose message contains no value except the type."""
         if not isinstance(given, dict) or not isinstance(given.get("type"), str) or not given["type"]:
             raise RaftError(
-                "an audit device is a dictionary with a type, such as {type: file, options: {file_path: /var/log/vault-audit/requests.log}}"
+                "an audit device is a dictionary with a type, such as {type: file, options: {file_path: "
+                "/var/log/vault-audit/requests.log}}"
             )
         kind, options = given["type"], given.get("options") or {}
         unknown = sorted(str(key) for key in given if key not in SPEC)
         if unknown:
-            raise RaftError(f"the audit device {kind} has no key {', '.join(unknown)}: device settings belong under options")
-        if not isinstance(options, dict) or any(isinstance(value, (dict, list)) or value is None for value in options.values()):
+            raise RaftError(
+                f"the audit device {kind} has no key {', '.join(unknown)}: device settings belong under options"
+            )
+        if not isinstance(options, dict) or any(
+            isinstance(value, (dict, list)) or value is None for value in options.values()
+        ):
             raise RaftError(f"the options of the audit device {kind} must be a dictionary of strings")
         if isinstance(options.get("mode"), int):
             raise RaftError(
-                f"the mode of the audit device {kind} must be a string, such as '0640': without quotes, YAML reads it as a different number"
+                f"the mode of the audit device {kind} must be a string, such as '0640': without quotes, YAML reads it "
+                "as a different number"
             )
-        texts = {str(name): str(value).lower() if isinstance(value, bool) else str(value) for name, value in options.items()}
+        texts = {
+            str(name): str(value).lower() if isinstance(value, bool) else str(value) for name, value in options.items()
+        }
         path = str(given.get("path") or kind).strip("/")
         if not isinstance(given.get("declare", True), bool):
             raise RaftError(f"declare must be true or false in the audit device {kind}")
@@ -117,18 +125,24 @@ def devices_in(given: t.Any) -> list[Device]:
     for device in found:
         if re.search(r"[\s%\"'\\]", device.directory):
             raise RaftError(
-                f"the file of the audit device {device.path} has a character that is special to systemd (whitespace, %, a quote or a "
-                "backslash): choose another name"
+                f"the file of the audit device {device.path} has a character that is special to systemd (whitespace, "
+                "%, a quote or a backslash): choose another name"
             )
     return found
 
 
 def masked(table: Table) -> dict[str, dict[str, t.Any]]:
-    """Return devices from sys/audit with a hash in place of each value that may be a secret. They can still be compared."""
+    """Return devices from sys/audit with a hash in place of each value that may be a secret.
+
+    They can still be compared.
+    """
     found = {}
     for path, known in table.items():
         device = Device.listed(path, known)
-        options = {name: value if name in PUBLIC else hashlib.sha256(value.encode()).hexdigest() for name, value in device.options.items()}
+        options = {
+            name: value if name in PUBLIC else hashlib.sha256(value.encode()).hexdigest()
+            for name, value in device.options.items()
+        }
         found[path] = {**device.request(), "options": options, "local": bool(known.get("local"))}
     return found
 
@@ -136,7 +150,9 @@ def masked(table: Table) -> dict[str, dict[str, t.Any]]:
 def entry(path: str, known: t.Mapping[str, t.Any], declare: bool = True) -> str:
     """Return the entry of holdfast_audit for a device from sys/audit, without the values that may be secrets."""
     device = Device.listed(path, known)
-    options = ", ".join(f"{name}: {value!r}" if name in PUBLIC else f"{name}: …" for name, value in sorted(device.options.items()))
+    options = ", ".join(
+        f"{name}: {value!r}" if name in PUBLIC else f"{name}: …" for name, value in sorted(device.options.items())
+    )
     parts = [f"type: {device.type}", f"path: {device.path}"]
     parts += [f"description: {device.description!r}"] if device.description else []
     parts += [f"options: {{{options}}}", *([] if declare else ["declare: false"])]
@@ -149,8 +165,8 @@ def check_unchanged(wanted: t.Sequence[Device], enabled: Table) -> None:
         known = enabled.get(f"{device.path}/")
         if known is not None and not device.is_like(known):
             raise RaftError(
-                f"there is an audit device {device.path}/ with another type or other options, and an enabled device cannot be changed. "
-                "Disable it first, or give the new one another path. Nothing was changed"
+                f"there is an audit device {device.path}/ with another type or other options, and an enabled device "
+                "cannot be changed. Disable it first, or give the new one another path. Nothing was changed"
             )
 
 
@@ -175,7 +191,10 @@ def openbao_error(device: Device) -> str:
 
 def _are_headers(text: str) -> bool:
     try:
-        return all(isinstance(values, list) and all(isinstance(value, str) for value in values) for values in json.loads(text).values())
+        return all(
+            isinstance(values, list) and all(isinstance(value, str) for value in values)
+            for values in json.loads(text).values()
+        )
     except (ValueError, AttributeError):
         return False
 
@@ -188,17 +207,20 @@ def clash(device: Device, enabled: Table, declared: t.Collection[str]) -> str:
     path = f"{device.path}/"
     if other := device.overlapping(enabled):
         return (
-            f"the path of the audit device {path} overlaps with that of the enabled device {other}. Give it another path in holdfast_audit"
+            f"the path of the audit device {path} overlaps with that of the enabled device {other}. Give it another "
+            "path in holdfast_audit"
         )
     known = enabled.get(path)
     if known is None or (path in declared and device.is_same(known)):
         return ""
     if path in declared:
         return (
-            f"there is an audit device {path} with another type or other options or description, and an enabled device cannot be "
-            f"changed. Give the new one another path in holdfast_audit, or keep the entry {entry(path, known)}"
+            f"there is an audit device {path} with another type or other options or description, and an enabled device "
+            "cannot be changed. Give the new one another path in holdfast_audit, or keep the entry "
+            f"{entry(path, known)}"
         )
     return (
-        f"the audit device {path} was enabled through the API, and OpenBao cannot become the leader if its configuration declares it "
-        f"too. To keep that device, change its entry in holdfast_audit to {entry(path, known, declare=False)}"
+        f"the audit device {path} was enabled through the API, and OpenBao cannot become the leader if its "
+        "configuration declares it too. To keep that device, change its entry in holdfast_audit to "
+        f"{entry(path, known, declare=False)}"
     )

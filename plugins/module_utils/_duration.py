@@ -17,7 +17,10 @@ RFC_3339 = re.compile(r"(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(\.\d+)?(?:Z|(
 
 
 def seconds(value: t.Any) -> float:
-    """Convert a number of seconds or a duration (`1h2m3.5s`, `500ms`, `7d`) to seconds. Raises RaftError for anything else."""
+    """Convert a number of seconds or a duration (`1h2m3.5s`, `500ms`, `7d`) to seconds.
+
+    Raises RaftError for anything else.
+    """
     text = str(value).strip()
     parts = re.findall(r"([0-9.]+)(ms|us|µs|ns|d|h|m|s|)", text)
     if not parts or "".join(number + unit for number, unit in parts) != text.lstrip("+-"):

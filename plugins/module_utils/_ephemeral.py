@@ -30,7 +30,10 @@ def in_execution_environment() -> bool:
 
 
 def is_mounted(path: str, table: str) -> bool:
-    """Return whether `path` is on a persistent mount in the container. `table` is the content of `/proc/self/mountinfo`."""
+    """Return whether `path` is on a persistent mount in the container.
+
+    `table` is the content of `/proc/self/mountinfo`.
+    """
     place = os.path.realpath(os.path.expanduser(path))
     for directories, persists in (
         ([JOB, *map(os.environ.get, EPHEMERAL_SIGNS)], False),
@@ -53,7 +56,9 @@ def is_mounted(path: str, table: str) -> bool:
 
 
 def is_ephemeral(path: str) -> bool:
-    """Return whether `path` is on no persistent mount, and so would be lost when the container of an AWX job is discarded."""
+    """Return whether `path` is on no persistent mount, and so would be lost when the container of an AWX job is
+    discarded.
+    """
     try:
         with open("/proc/self/mountinfo", encoding="utf-8", errors="surrogateescape") as stream:
             return not is_mounted(path, stream.read())
@@ -62,7 +67,8 @@ def is_ephemeral(path: str) -> bool:
 
 
 def fault(path: str, way_out: str = "") -> str:
-    """Return an error message if this runs in the container of an AWX job and `path` would be lost with it, or "" otherwise.
+    """Return an error message if this runs in the container of an AWX job and `path` would be lost with it, or ""
+    otherwise.
 
     `way_out` is advice for the message: an alternative to mounting the path.
     """
@@ -70,9 +76,10 @@ def fault(path: str, way_out: str = "") -> str:
         return ""
     other = f"{way_out}, or " if way_out else ""
     return (
-        f"{path} would be written inside an execution environment, which is thrown away after the job: {other}name a path that is "
-        "mounted into it (in the playbooks: holdfast_home, or the variable for this path). If this path is persistent anyway, set "
-        "allow_ephemeral (in the playbooks: holdfast_persistent_paths, or holdfast_allow_ephemeral for a throw-away cluster)"
+        f"{path} would be written inside an execution environment, which is thrown away after the job: {other}name a "
+        "path that is mounted into it (in the playbooks: holdfast_home, or the variable for this path). If this path "
+        "is persistent anyway, set allow_ephemeral (in the playbooks: holdfast_persistent_paths, or "
+        "holdfast_allow_ephemeral for a throw-away cluster)"
     )
 
 

@@ -4,8 +4,8 @@
 
 """The collection's exceptions.
 
-Every message is written for the person who runs the play, and never contains a token or a key. `_module.run` converts these exceptions to
-`fail_json`.
+Every message is written for the person who runs the play, and never contains a token or a key. `_module.run` converts
+these exceptions to `fail_json`.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ class RaftError(Exception):
 
 
 class MissingLibrary(RaftError):
-    """A Python library is missing on the host where the module runs. `library` is its name, and `trace` is the import error."""
+    """A Python library is missing on the host where the module runs.
+
+    `library` is its name, and `trace` is the import error.
+    """
 
     def __init__(self, library: str, trace: str) -> None:
         super().__init__(f"the Python library {library} is missing")
@@ -33,7 +36,9 @@ class MissingLibrary(RaftError):
 
 
 class Unreachable(RaftError):
-    """A request got no response: the connection was refused or timed out, or name resolution or the TLS handshake failed."""
+    """A request got no response: the connection was refused or timed out, or name resolution or the TLS handshake
+    failed.
+    """
 
 
 class Untrusted(Unreachable):

@@ -41,7 +41,10 @@ def write_credential(path: str, content: bytes, mode: int) -> None:
 
 @contextlib.contextmanager
 def temporary_file_for(path: str, prefix: str = ".new-") -> t.Iterator[t.IO[bytes]]:
-    """Yield a new, open file (mode 0600) in the directory of `path`. It is deleted afterwards unless `publish` has renamed it."""
+    """Yield a new, open file (mode 0600) in the directory of `path`.
+
+    It is deleted afterwards unless `publish` has renamed it.
+    """
     with tempfile.NamedTemporaryFile(prefix=prefix, dir=os.path.dirname(os.path.abspath(path)), delete=False) as stream:
         try:
             yield stream

@@ -17,7 +17,8 @@ T = t.TypeVar("T")
 
 ENGINES = ("kv", "generic")
 TYPES = (*ENGINES, "cubbyhole")  # A cubbyhole works like version 1, but each token has its own.
-UPGRADING = "from non-versioned to versioned data"  # In the error of a mount that is upgrading, or that waits for its primary to do so.
+# In the error of a mount that is upgrading, or that waits for its primary to do so.
+UPGRADING = "from non-versioned to versioned data"
 UPGRADE_WAIT_S, PAUSE_S = 60.0, 0.1
 CLOCK_TOLERANCE_S = 2  # A server reports its time in whole seconds.
 
@@ -35,7 +36,10 @@ def quoted(path: str) -> str:
 
 
 def is_upgrading(error: ApiError) -> bool:
-    """Return whether the error is from a mount that upgrades its data. A new version 2 mount also does that for a moment."""
+    """Return whether the error is from a mount that upgrades its data.
+
+    A new version 2 mount also does that for a moment.
+    """
     return error.says(UPGRADING)
 
 
@@ -60,5 +64,8 @@ def deletion_time(metadata: t.Mapping[str, t.Any]) -> float:
 
 
 def is_due(deletion: float, now: float) -> bool:
-    """Return whether a version's deletion time has passed at the server's time `now`. Only then may the version be missing."""
+    """Return whether a version's deletion time has passed at the server's time `now`.
+
+    Only then may the version be missing.
+    """
     return 0 < deletion <= now + CLOCK_TOLERANCE_S

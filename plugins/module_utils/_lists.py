@@ -13,7 +13,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 UNKNOWN_HOME = "{} begins with a home directory that is not known here (HOME is not set, or there is no such user)"
 COMMAND_SUFFIX = "_command"  # the suffix of options that hold a command, where whitespace matters
-ALLOW_EMPTY_ELEMENTS = ("shares", "extras", "url")  # may have empty elements: surveys produce them, and an empty URL has its own error
+# may have empty elements: surveys produce them, and an empty URL has its own error
+ALLOW_EMPTY_ELEMENTS = ("shares", "extras", "url")
 
 
 def tidy(params: t.MutableMapping[str, t.Any]) -> None:
@@ -23,11 +24,15 @@ def tidy(params: t.MutableMapping[str, t.Any]) -> None:
             continue
         params[name] = [_tidied(element) for element in value]
         if "" in params[name] and name not in ALLOW_EMPTY_ELEMENTS:
-            raise RaftError(f"a {name[:-1] if name.endswith('s') else name} in {name} is empty: check that list option for a stray comma")
+            raise RaftError(
+                f"a {name[:-1] if name.endswith('s') else name} in {name} is empty: check that list option for a stray "
+                "comma"
+            )
 
 
 def _tidied(element: t.Any) -> t.Any:
     if not isinstance(element, str) or element == element.strip():
         return element
     element = element.strip()
-    return os.path.expanduser(element) if element.startswith("~") else element  # the leading space stopped Ansible from expanding it
+    # the leading space stopped Ansible from expanding it
+    return os.path.expanduser(element) if element.startswith("~") else element

@@ -57,7 +57,10 @@ Action = t.Callable[[AnsibleModule], t.Dict[str, t.Any]]
 
 
 def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
-    """Keep secrets out of the module's result and the system log. ansible-core 2.22 masks only those that are registered."""
+    """Keep secrets out of the module's result and the system log.
+
+    ansible-core 2.22 masks only those that are registered.
+    """
     values = list(secrets)
     module.no_log_values.update(values)
     if register_secrets:
@@ -78,7 +81,10 @@ def _verify_from_env(*names: str) -> bool:
 
 
 def _timeout_from_env(*names: str) -> float | str:
-    """Parse `*_CLIENT_TIMEOUT` as seconds or a Go duration. An invalid value is returned as it is, for Ansible to reject."""
+    """Parse `*_CLIENT_TIMEOUT` as seconds or a Go duration.
+
+    An invalid value is returned as it is, for Ansible to reject.
+    """
     for name in names:
         if os.environ.get(name):
             try:
@@ -109,7 +115,8 @@ def connection(many: bool = True) -> Spec:
 def authentication(namespaced: bool = False) -> Spec:
     """Return the token and namespace options.
 
-    Only `namespaced` modules read the namespace from the environment, because the others fail outside the root namespace.
+    Only `namespaced` modules read the namespace from the environment, because the others fail outside the root
+    namespace.
     """
     return {
         "token": {"type": "str", "no_log": True, "fallback": env("TOKEN")},
@@ -135,8 +142,8 @@ def shares() -> Spec:
 def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterable[str] = ()) -> Settings:
     """Build the connection settings from the module's options, and mask the token in the module's output.
 
-    Without `needs_token`, a missing token is not an error, because the task itself may create the token file. `given` lists API addresses
-    from options other than `url`.
+    Without `needs_token`, a missing token is not an error, because the task itself may create the token file. `given`
+    lists API addresses from options other than `url`.
     """
     params = module.params
     if not params["timeout"] > 0:
@@ -144,7 +151,9 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
     if not params["url"]:
         raise RaftError("url names no address: give at least one, such as https://10.0.0.1:8200")
     if params["client_key"] and not params["client_cert"]:
-        raise RaftError("client_key was given without client_cert: give both, or a client_cert that has the key in the same file")
+        raise RaftError(
+            "client_key was given without client_cert: give both, or a client_cert that has the key in the same file"
+        )
     token, source, found = params.get("token"), "", None
     if params.get("token_command"):  # command and file override the token, which may be from the environment
         source, found = params["token_command"][0], from_command(params["token_command"])
@@ -160,7 +169,9 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
     if source:
         token = token_in(found)
         if not token and needs_token:
-            raise KeyStoreError(f"{source} {fault_of(found, 'token')}: expected a single word, or JSON with root_token", missing="token")
+            raise KeyStoreError(
+                f"{source} {fault_of(found, 'token')}: expected a single word, or JSON with root_token", missing="token"
+            )
     if token:
         token = word(token, "token")
         mask(module, [token])
@@ -190,14 +201,17 @@ def token_source(module: AnsibleModule) -> str:
     if not params.get("token"):
         return ""
     name = next((name for name in env("TOKEN")[1] if os.environ.get(name) == params["token"]), "")
-    return f"; {TOKEN_USED} of {f'the environment variable {name}' if name else 'the option token (in the playbooks: holdfast_token)'}"
+    return (
+        f"; {TOKEN_USED} of "
+        f"{f'the environment variable {name}' if name else 'the option token (in the playbooks: holdfast_token)'}"
+    )
 
 
 def awaited(module: AnsibleModule) -> str:
     """Return the path in `shares_file` if this is check mode and that file does not exist, or else "".
 
-    An earlier raft_bootstrap task would have created it in a real run. The result is also "" if the unseal keys or the token come from
-    another source.
+    An earlier raft_bootstrap task would have created it in a real run. The result is also "" if the unseal keys or the
+    token come from another source.
     """
     params = module.params
     path = params["shares_file"]
@@ -207,18 +221,24 @@ def awaited(module: AnsibleModule) -> str:
 
 
 def shares_of(module: AnsibleModule) -> list[str]:
-    """Return the unseal keys or recovery keys from whichever option supplies them, or []. They are masked in the module's output."""
+    """Return the unseal keys or recovery keys from whichever option supplies them, or []. They are masked in the
+    module's output.
+    """
     found = read_shares(module.params)
     mask(module, found)
     return found
 
 
 def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
-    """Return the keys that the options `shares`, `shares_file` or `shares_command` supply. Raise KeyStoreError if they are unusable."""
+    """Return the keys that the options `shares`, `shares_file` or `shares_command` supply.
+
+    Raise KeyStoreError if they are unusable.
+    """
     given = [name for name in ("shares", "shares_file", "shares_command") if params[name]]
     if len(given) > 1:
         raise KeyStoreError(f"{' and '.join(given)} are mutually exclusive")
-    found = [share.strip() for share in params["shares"] or [] if share.strip()]  # an empty survey field gives an empty element
+    # an empty survey field gives an empty element
+    found = [share.strip() for share in params["shares"] or [] if share.strip()]
     source, content = "", None
     if params["shares_file"]:
         source = params["shares_file"]
@@ -226,8 +246,8 @@ def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
             content = from_file(source)
         except KeyStoreError as exc:
             raise KeyStoreError(
-                f"there are no unseal keys: {exc}. Name another file with shares_file, or a program with shares_command "
-                "(in the playbooks: holdfast_shares_file, holdfast_shares_command)"
+                f"there are no unseal keys: {exc}. Name another file with shares_file, or a program with "
+                "shares_command (in the playbooks: holdfast_shares_file, holdfast_shares_command)"
             ) from exc
     elif params["shares_command"]:
         source = params["shares_command"][0]
@@ -243,8 +263,8 @@ def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
     if source and not all(map(share_bytes, found)):  # masking ordinary words would make messages unreadable
         place = f", in line {line}" if (line := damaged_line(content)) else ""
         raise KeyStoreError(
-            f"{source} gives unseal keys that are encrypted or damaged{place}: each must be in hexadecimal or base64, one per line or "
-            "as operator init prints them"
+            f"{source} gives unseal keys that are encrypted or damaged{place}: each must be in hexadecimal or base64, "
+            "one per line or as operator init prints them"
         )
     return found
 
@@ -282,7 +302,10 @@ def changes(before: t.Mapping[str, t.Any], after: t.Mapping[str, t.Any]) -> dict
 
 
 def _check_homes(module: AnsibleModule) -> None:
-    """Raise RaftError for a path whose `~` could not be expanded. Using it would create a directory with that literal name."""
+    """Raise RaftError for a path whose `~` could not be expanded.
+
+    Using it would create a directory with that literal name.
+    """
     for name, spec in module.argument_spec.items():
         values = module.params.get(name)
         for value in values if isinstance(values, list) else [values]:
@@ -313,7 +336,9 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
     _progress.reset()
     try:
         DECRYPTED.clear()
-        DECRYPTED.update({path: base64.b64decode(text) for path, text in (module.params.get("decrypted_files") or {}).items()})
+        DECRYPTED.update(
+            {path: base64.b64decode(text) for path, text in (module.params.get("decrypted_files") or {}).items()}
+        )
         tidy(module.params)
         _check_homes(module)
         result = _perform(module, action, assumed or {})

@@ -34,13 +34,18 @@ def tokens(policy: str) -> tuple[str, ...]:
         match = _TOKEN.match(policy, place)
         if match is None:
             line = policy.count("\n", 0, place) + 1
-            raise RaftError(f"the policy cannot be read in line {line}: an unterminated string, or a character that is invalid in HCL")
+            raise RaftError(
+                f"the policy cannot be read in line {line}: an unterminated string, or a character that is invalid in "
+                "HCL"
+            )
         place = match.end()
         if match["comment"] or match["sign"] == ",":
             continue
         word = match["word"]
         found.append(
-            match["sign"] or match["text"] or (word if word in ("true", "false", "null") or _is_number(word) else json.dumps(word))
+            match["sign"]
+            or match["text"]
+            or (word if word in ("true", "false", "null") or _is_number(word) else json.dumps(word))
         )
     return tuple(found)
 

@@ -17,7 +17,8 @@ class Product:
 
     - `program`: the name of its executable in a release file.
     - `check`: the arguments that validate a configuration.
-    - `check_failure`: the words with which that command rejects a configuration, if its exit status also depends on other checks.
+    - `check_failure`: the words with which that command rejects a configuration, if its exit status also depends on
+      other checks.
     - `settings`: top-level settings that its configuration gets, unless the user gives a setting of the same name.
     - `reloaded`: the server and listener settings that it can reload without a restart.
     - `seals_standbys`: whether sys/seal works on every server, and not only on the leader.
@@ -46,8 +47,9 @@ class Product:
         return self.name.lower()
 
 
-# OpenBao and Vault serve Prometheus only with this block. They drop a series that was not updated within the retention time, and update
-# some only every ten minutes or at an election. Without disable_hostname, the names of gauges would contain the host's name.
+# OpenBao and Vault serve Prometheus only with this block. They drop a series that was not updated within the retention
+# time, and update some only every ten minutes or at an election. Without disable_hostname, the names of gauges would
+# contain the host's name.
 TELEMETRY = {"prometheus_retention_time": "24h", "disable_hostname": True}
 
 HOLDFAST = Product(
@@ -85,8 +87,8 @@ VAULT = Product(
 KINDS = {kind.name: kind for kind in (HOLDFAST, OPENBAO, VAULT)}
 # The playbooks that also work with servers that this collection did not install.
 UNMANAGED_PLAYBOOKS = (
-    "status, unseal, seal, rekey, snapshot, restore, drill, policies, configure, export_config, snapshot_schedule, recover_secrets, "
-    "recover_quorum, shrink and rolling_restart"
+    "status, unseal, seal, rekey, snapshot, restore, drill, policies, configure, export_config, snapshot_schedule, "
+    "recover_secrets, recover_quorum, shrink and rolling_restart"
 )
 
 
@@ -104,7 +106,8 @@ def kind_of(seal: t.Mapping[str, t.Any]) -> Product | None:
     version = str(seal.get("version") or "")
     if "removed_from_cluster" in seal or "+ent" in version or not (2, 0) <= version_numbers(version) < (2, 6):
         return VAULT
-    # Vault 2 reports removed_from_cluster only with Raft. With other storage it looks like OpenBao 2.0 to 2.3, whose API is the same.
+    # Vault 2 reports removed_from_cluster only with Raft. With other storage it looks like OpenBao 2.0 to 2.3, whose
+    # API is the same.
     return OPENBAO if seal.get("storage_type") == "raft" or version_numbers(version) >= (2, 4) else VAULT
 
 

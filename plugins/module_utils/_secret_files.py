@@ -154,7 +154,9 @@ def _encrypted_like(model: str, plaintext: bytes) -> bytes:
         if cipher.decrypt(ciphertext) != plaintext:
             raise KeyStoreError("a trial did not decrypt to the same content; check the installation of ansible-core")
     except (OSError, KeyStoreError) as exc:
-        raise KeyStoreError(f"{model} is encrypted with Ansible Vault, and new keys cannot be encrypted: {exc}") from None
+        raise KeyStoreError(
+            f"{model} is encrypted with Ansible Vault, and new keys cannot be encrypted: {exc}"
+        ) from None
     return ciphertext
 
 

@@ -29,7 +29,8 @@ options:
     description: The policy, as an HCL or JSON string or as a dictionary. Required with O(name), unless O(state=absent).
     type: raw
   policies:
-    description: Several policies, as a mapping from name to string or dictionary. All of them are parsed before the first is written.
+    description: Several policies, as a mapping from name to string or dictionary. All of them are parsed before the
+      first is written.
     type: dict
   state:
     description: Whether the policy should exist.
@@ -58,7 +59,8 @@ EXAMPLES = r"""
     url: https://10.0.0.1:8200
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
-    policies: "{{ dict(files | map('basename') | map('splitext') | map('first') | zip(query('ansible.builtin.file', *files))) }}"
+    policies: >-
+      {{ dict(files | map('basename') | map('splitext') | map('first') | zip(query('ansible.builtin.file', *files))) }}
   vars:
     files: "{{ query('ansible.builtin.fileglob', 'policies/*.hcl') }}"
   delegate_to: localhost
@@ -101,7 +103,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._policy import token
 
 
 def desired_policies(params: dict[str, t.Any]) -> dict[str, str | None]:
-    """Map each policy name to its desired text, or to None if it should be deleted. Raises RaftError for invalid input."""
+    """Map each policy name to its desired text, or to None if it should be deleted.
+
+    Raises RaftError for invalid input.
+    """
     given = params["policies"] if params["name"] is None else {params["name"]: params["policy"]}
     absent, found = params["state"] == "absent", {}
     for given_name, text in given.items():
@@ -169,12 +174,16 @@ def run(module: AnsibleModule) -> dict[str, object]:
     todo = [plan for plan in plans if plan.before != plan.after]
     if module.check_mode or len(todo) > 1:  # a single denied request cannot leave a partial change
         capabilities.check(
-            leader, {unquote(plan.path): capabilities.DELETE if plan.after is None else capabilities.UPDATE for plan in todo}
+            leader,
+            {unquote(plan.path): capabilities.DELETE if plan.after is None else capabilities.UPDATE for plan in todo},
         )
     if not module.check_mode:
         write(leader, todo)
     written = [plan.name for plan in todo]
-    diffs = [{"before_header": p.name, "after_header": p.name, "before": p.before or "", "after": p.after or ""} for p in todo]
+    diffs = [
+        {"before_header": p.name, "after_header": p.name, "before": p.before or "", "after": p.after or ""}
+        for p in todo
+    ]
     result: dict[str, object] = {"changed": bool(written), "written": written, "diff": diffs}
     if module.params["name"] is not None:
         (only,) = plans

@@ -11,15 +11,17 @@ module: api_objects
 short_description: Manage mounts, policies, roles, users and other API objects of holdfast, OpenBao or Vault
 version_added: 0.3.0
 description:
-  - Makes the objects at any API paths match a list of entries. Secrets engines and auth methods are enabled first, and the other entries
-    are written in their order. Nothing is deleted until they are all in place.
-  - An object is written only if one of its declared fields differs. Different spellings of a value, such as V(20m) and V(1200), are equal.
-  - Servers ignore a misspelt field silently. The module refuses a field that resembles one in the path's help. It also reads the objects
-    again after writing, and fails for an unknown field, or a limit that the server has ignored.
-  - If the server renames, completes, masks or normalises a value, the module notes that in the secret C(holdfast-config/record), and
-    enables that mount if necessary. The field then counts as equal until the entry or the object changes.
-  - A path that cannot be read, such as C(auth/approle/role/NAME/secret-id), is an action and is refused, unless it is below a mount's
-    C(config).
+  - Makes the objects at any API paths match a list of entries. Secrets engines and auth methods are enabled first, and
+    the other entries are written in their order. Nothing is deleted until they are all in place.
+  - An object is written only if one of its declared fields differs. Different spellings of a value, such as V(20m) and
+    V(1200), are equal.
+  - Servers ignore a misspelt field silently. The module refuses a field that resembles one in the path's help. It also
+    reads the objects again after writing, and fails for an unknown field, or a limit that the server has ignored.
+  - If the server renames, completes, masks or normalises a value, the module notes that in the secret
+    C(holdfast-config/record), and enables that mount if necessary. The field then counts as equal until the entry or
+    the object changes.
+  - A path that cannot be read, such as C(auth/approle/role/NAME/secret-id), is an action and is refused, unless it is
+    below a mount's C(config).
   - A path may begin with a namespace that exists or has an entry below C(sys/namespaces).
   - The token needs permission to read every path, and to write those that differ.
 author:
@@ -45,8 +47,8 @@ options:
         description:
           - The fields that are compared with the server's. If one differs, all of them are written.
           - They appear in the diff, except for those of KV secrets.
-          - Below C(identity/entity/name) and C(identity/group/name), C(aliases) maps the path of an auth method to the name of an alias.
-            C(member_entities) and C(member_groups) list the members of a group by name.
+          - Below C(identity/entity/name) and C(identity/group/name), C(aliases) maps the path of an auth method to the
+            name of an alias. C(member_entities) and C(member_groups) list the members of a group by name.
           - An identity template may name an auth method by its path, as in C(identity.entity.aliases.auth/oidc.name).
         type: dict
       write_only:
@@ -69,21 +71,25 @@ options:
   resend:
     description:
       - The paths of entries to write even if their fields match. Use it to change a password.
-      - An entry that generates a key, such as one with C(generate_signing_key), replaces an existing key only if it is named here.
+      - An entry that generates a key, such as one with C(generate_signing_key), replaces an existing key only if it is
+        named here.
     type: list
     elements: str
     default: []
     version_added: 0.4.0
   resend_write_only:
-    description: Write every object that has O(objects[].write_only) fields, except for those that would generate a new key.
+    description: Write every object that has O(objects[].write_only) fields, except for those that would generate a new
+      key.
     type: bool
     default: false
   allow_unmount:
-    description: Allow O(objects[].state=absent) to remove a secrets engine, an auth method or a namespace, with all its data.
+    description: Allow O(objects[].state=absent) to remove a secrets engine, an auth method or a namespace, with all its
+      data.
     type: bool
     default: false
   wait_timeout:
-    description: Seconds to wait for a leader, for a KV mount to finish its upgrade to version 2, and for the removal of each mount.
+    description: Seconds to wait for a leader, for a KV mount to finish its upgrade to version 2, and for the removal of
+      each mount.
     type: int
     default: 60
 seealso:
@@ -139,7 +145,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 
 class QuietModule(AnsibleModule):  # type: ignore[misc]
-    """A module that keeps its arguments out of the system log and of verbose output, because the entries hold secrets."""
+    """A module that keeps its arguments out of the system log and of verbose output, because the entries hold
+    secrets.
+    """
 
     def log(self, msg: str, log_args: t.Any = None) -> None:
         """Log nothing."""
@@ -166,7 +174,9 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     try:
         wanted, prune = entries.parse(params["objects"]), pruning.parse(params["prune"])
         resend = [entries.api_path(path) for path in params["resend"]]
-        configuration = entries.Configuration(wanted, prune, resend, params["resend_write_only"], params["allow_unmount"])
+        configuration = entries.Configuration(
+            wanted, prune, resend, params["resend_write_only"], params["allow_unmount"]
+        )
         job = Namespace(_module.cluster_of(module).leader(), _module.waiter_of(module), configuration)
         changes = job.plan()
     except RaftError as exc:
@@ -185,7 +195,12 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     result = outcome(changes if module.check_mode else job.done)
     verb = "would be " if module.check_mode else ""
     counts = "".join(f", {len(result[what])} {verb}{what}" for what in ("written", "deleted") if result[what])
-    return {**result, "msg": f"configuration: {len(wanted)} {'object' if len(wanted) == 1 else 'objects'}{counts or ', all in place'}"}
+    return {
+        **result,
+        "msg": (
+            f"configuration: {len(wanted)} {'object' if len(wanted) == 1 else 'objects'}{counts or ', all in place'}"
+        ),
+    }
 
 
 def main() -> None:

@@ -11,8 +11,8 @@ module: audit_devices
 short_description: Enable audit devices through the API
 version_added: 0.2.0
 description:
-  - Enables audit devices through the API, as Vault requires. OpenBao and holdfast declare audit devices in their configuration, and
-    reject these requests unless the configuration allows them.
+  - Enables audit devices through the API, as Vault requires. OpenBao and holdfast declare audit devices in their
+    configuration, and reject these requests unless the configuration allows them.
   - Devices that are already enabled, and devices that are not listed, are left unchanged.
   - Needs a token that may read and update C(sys/audit) with the capability C(sudo).
 author:
@@ -41,7 +41,8 @@ options:
         description: A description of the device.
         type: str
       options:
-        description: The device's options, such as C(file_path). Their values are never shown, because they may be secrets.
+        description: The device's options, such as C(file_path). Their values are never shown, because they may be
+          secrets.
         type: dict
       declare:
         description: Has no effect here. It is accepted so that C(holdfast_audit) can be passed as it is.

@@ -12,8 +12,8 @@ short_description: Internal. Plan what a playbook of this collection does
 version_added: 0.2.0
 description:
   - Internal. This is a step of the playbooks of this collection.
-  - It reads the inventory and the variables, refuses a run that could not be finished, and decides which hosts do what in which
-    order. It changes nothing.
+  - It reads the inventory and the variables, refuses a run that could not be finished, and decides which hosts do what
+    in which order. It changes nothing.
   - Register its result as C(holdfast_plan), where later plays and tasks find it.
   - It always runs on the controller. Its result holds no secret.
   - The result has more keys than are documented here. Those are internal and may change in any version.
@@ -151,7 +151,11 @@ from ansible.module_utils.basic import AnsibleModule
 
 SPEC = {
     "playbook": {"type": "str"},
-    "step": {"type": "str", "choices": ["read", "plan", "verify", "end", "show", "rescue", "fail", "ports"], "default": "read"},
+    "step": {
+        "type": "str",
+        "choices": ["read", "plan", "verify", "end", "show", "rescue", "fail", "ports"],
+        "default": "read",
+    },
     "result": {"type": "dict", "default": {}},
 }
 
@@ -159,7 +163,9 @@ SPEC = {
 def main() -> None:
     """Fail with a hint. The action plugin of the same name does the work, so Ansible never runs this in a playbook."""
     module = AnsibleModule(argument_spec=SPEC, supports_check_mode=True)
-    module.fail_json(msg="cluster_plan works on the controller only: call it as holdfast.raft.cluster_plan, in a task of a playbook")
+    module.fail_json(
+        msg="cluster_plan works on the controller only: call it as holdfast.raft.cluster_plan, in a task of a playbook"
+    )
 
 
 if __name__ == "__main__":

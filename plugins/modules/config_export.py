@@ -11,8 +11,8 @@ module: config_export
 short_description: Write the mounts, policies, roles and groups of a cluster into a file
 version_added: 0.4.0
 description:
-  - Writes a YAML file with the variable C(holdfast_config), whose entries M(holdfast.raft.api_objects) can apply to this cluster or to an
-    empty one.
+  - Writes a YAML file with the variable C(holdfast_config), whose entries M(holdfast.raft.api_objects) can apply to
+    this cluster or to an empty one.
   - No secret or key is exported. The file and the result list what was left out.
   - The token needs to read and list all settings, but no secret.
 author:
@@ -27,7 +27,8 @@ extends_documentation_fragment:
   - holdfast.raft._connection.token
 options:
   path:
-    description: The file to write, with mode 0600. An existing file is replaced only if it is an export that nobody has edited.
+    description: The file to write, with mode 0600. An existing file is replaced only if it is an export that nobody has
+      edited.
     type: path
     required: true
 seealso:
@@ -81,7 +82,10 @@ SHOWN_PATHS = 5
 
 
 def _earlier_export(path: str) -> str:
-    """Return the text that an earlier export has left at `path`, or "". Raise RaftError if the file must not or cannot be written."""
+    """Return the text that an earlier export has left at `path`, or "".
+
+    Raise RaftError if the file must not or cannot be written.
+    """
     if not os.path.isdir(os.path.dirname(path)):
         raise RaftError(f"the directory of {path} does not exist; create it, or name another file")
     try:
@@ -89,7 +93,10 @@ def _earlier_export(path: str) -> str:
     except OSError as exc:
         raise RaftError(f"{path} cannot be read: {exc.strerror}") from None
     if text and not document.is_unedited(text):
-        raise Refused(f"{path} is no export, or has been edited since, so it is not replaced. Name another file, and compare the two")
+        raise Refused(
+            f"{path} is no export, or has been edited since, so it is not replaced. Name another file, and compare the "
+            "two"
+        )
     return text
 
 
@@ -111,13 +118,19 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     for reason, names in by_reason.items():
         more = f" and {len(names) - SHOWN_PATHS} more" if len(names) > SHOWN_PATHS else ""
         summary.append(f"left out: {', '.join(names[:SHOWN_PATHS])}{more}: {reason}")
-    result = {"changed": text != before, "exported": [entry.path for entry in export.entries], "left_out": export.left_out}
+    result = {
+        "changed": text != before,
+        "exported": [entry.path for entry in export.entries],
+        "left_out": export.left_out,
+    }
     return {**result, "summary": summary, **({"diff": {"before": before, "after": text}} if module._diff else {})}
 
 
 def main() -> None:
     options = {"path": {"type": "path", "required": True}}
-    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True)
+    module = AnsibleModule(
+        argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True
+    )
     _module.run(module, run)
 
 

@@ -39,7 +39,8 @@ options:
     type: list
     elements: int
   members:
-    description: A list of host names or IP addresses for each node ID. Other members keep the addresses of earlier runs.
+    description: A list of host names or IP addresses for each node ID. Other members keep the addresses of earlier
+      runs.
     type: dict
     default: {}
   keep:
@@ -109,8 +110,14 @@ def main() -> None:
     except RaftError as exc:
         module.fail_json(**_progress.failure(str(exc)))
     except OSError as exc:
-        module.fail_json(**_progress.failure(f"The firewall rules cannot be recorded: {exc}. Correct that, or set holdfast_firewall=false"))
-    diff = {side: "".join(f"{rule}\n" for rule in found[key]) for side, key in (("before", "removed"), ("after", "added"))}
+        module.fail_json(
+            **_progress.failure(
+                f"The firewall rules cannot be recorded: {exc}. Correct that, or set holdfast_firewall=false"
+            )
+        )
+    diff = {
+        side: "".join(f"{rule}\n" for rule in found[key]) for side, key in (("before", "removed"), ("after", "added"))
+    }
     module.exit_json(changed=bool(found["added"] or found["removed"]), diff=diff, **found)
 
 

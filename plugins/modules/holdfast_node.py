@@ -12,14 +12,15 @@ short_description: Install, configure and run a node of holdfast, OpenBao or Vau
 version_added: 0.1.0
 description:
   - Brings one node on a host to the state that the options describe, in a single task.
-  - A running node keeps its old configuration and version until it is restarted (O(restart), O(state=restarted)). The new version
-    validates the configuration first. If the node then fails to start, it is rolled back to the old files.
-  - The contents of O(archive) determine the product. A new installation names its unit, account and directories after the product, such
-    as C(openbao.service) and C(/etc/openbao).
-  - Other software on the host is left alone. The task fails before it changes anything if another process holds a port that the node
-    needs, or if its systemd unit or one of its directories belongs to another program.
-  - Under systemd, the server cannot see C(/home), C(/root), C(/run/user), C(/tmp) or C(/var/tmp), and can write only to its data
-    directory. An interpreter, directory or file that it could not use is rejected, unless you have added a drop-in to the unit.
+  - A running node keeps its old configuration and version until it is restarted (O(restart), O(state=restarted)). The
+    new version validates the configuration first. If the node then fails to start, it is rolled back to the old files.
+  - The contents of O(archive) determine the product. A new installation names its unit, account and directories after
+    the product, such as C(openbao.service) and C(/etc/openbao).
+  - Other software on the host is left alone. The task fails before it changes anything if another process holds a port
+    that the node needs, or if its systemd unit or one of its directories belongs to another program.
+  - Under systemd, the server cannot see C(/home), C(/root), C(/run/user), C(/tmp) or C(/var/tmp), and can write only to
+    its data directory. An interpreter, directory or file that it could not use is rejected, unless you have added a
+    drop-in to the unit.
   - The role P(holdfast.raft.holdfast_node#role) has a variable for each option.
 author:
   - The holdfast developers (@holdfast)
@@ -31,12 +32,12 @@ options:
       - V(present) installs, configures and starts the node.
       - V(configured) is like V(present), but does not start a stopped node.
       - V(planned) changes nothing. RV(planned) lists what V(present) would do.
-      - V(restarted) is like V(present), but also restarts a running node. Make sure first that the cluster keeps its quorum without the
-        node.
+      - V(restarted) is like V(present), but also restarts a running node. Make sure first that the cluster keeps its
+        quorum without the node.
       - V(renewed) only replaces the certificates of an installed node, and lets a running one load them.
       - V(previous) rolls back to the previous configuration and version.
-      - V(absent) stops the node and removes its configuration, data and logs. Removing the last instance on a host also removes the
-        installed versions and the account.
+      - V(absent) stops the node and removes its configuration, data and logs. Removing the last instance on a host also
+        removes the installed versions and the account.
     type: str
     choices: [present, configured, planned, restarted, renewed, previous, absent]
     default: present
@@ -45,30 +46,31 @@ options:
     type: bool
     default: false
   way_back:
-    description: Roll back if the server fails to start with a new configuration or version. Disable this when M(holdfast.raft.raft_gate)
-      reports that rollback is unsafe.
+    description: Roll back if the server fails to start with a new configuration or version. Disable this when
+      M(holdfast.raft.raft_gate) reports that rollback is unsafe.
     type: bool
     default: true
     aliases: [rollback]
     version_added: 0.2.0
   seen:
-    description: The result of an earlier task with O(state=planned) in the same run. If that task had the same options and found nothing
-      to do, the host is not contacted again.
+    description: The result of an earlier task with O(state=planned) in the same run. If that task had the same options
+      and found nothing to do, the host is not contacted again.
     type: dict
   instance:
     description: Name of the instance. Instances on one host need different names and ports.
     type: str
     default: default
   node_id:
-    description: The server's ID in its cluster. It must never change. Required unless O(state) is V(previous) or V(absent).
-    type: str
-  api_addr:
-    description: The API address that clients and other servers use to reach the node. Required unless O(state) is V(previous) or
+    description: The server's ID in its cluster. It must never change. Required unless O(state) is V(previous) or
       V(absent).
     type: str
+  api_addr:
+    description: The API address that clients and other servers use to reach the node. Required unless O(state) is
+      V(previous) or V(absent).
+    type: str
   cluster_addr:
-    description: The cluster address that other servers use to reach the node. Defaults to the host of O(api_addr) and the next higher
-      port.
+    description: The cluster address that other servers use to reach the node. Defaults to the host of O(api_addr) and
+      the next higher port.
     type: str
   listen_address:
     description: Listen address of the API. By default all addresses, on the port of O(api_addr).
@@ -82,8 +84,8 @@ options:
     default: holdfast
   remove_only:
     description:
-      - With O(state=absent), limits which servers may be removed. V(any) sets no limit. V(cluster) requires that the server belongs to
-        O(cluster_name). V(left) also requires that it is no longer a member.
+      - With O(state=absent), limits which servers may be removed. V(any) sets no limit. V(cluster) requires that the
+        server belongs to O(cluster_name). V(left) also requires that it is no longer a member.
       - Any other server is kept with its data, and RV(kept) gives the reason.
     type: str
     choices: [any, cluster, left]
@@ -94,35 +96,39 @@ options:
     default: false
   archive:
     description:
-      - The file on the controller to install. It is either an official release of OpenBao or Vault (C(.tar.gz), C(.zip) or C(.deb), with
-        its original file name) or a holdfast node archive.
-      - A version such as V(openbao 2.6.2) or V(vault 2.0.1), or a URL, is downloaded into O(archive_cache) and verified. The variables
-        C(holdfast_release_mirror), C(holdfast_release_key) and C(holdfast_release_checksum) apply.
+      - The file on the controller to install. It is either an official release of OpenBao or Vault (C(.tar.gz), C(.zip)
+        or C(.deb), with its original file name) or a holdfast node archive.
+      - A version such as V(openbao 2.6.2) or V(vault 2.0.1), or a URL, is downloaded into O(archive_cache) and
+        verified. The variables C(holdfast_release_mirror), C(holdfast_release_key) and C(holdfast_release_checksum)
+        apply.
       - V(auto) builds a holdfast archive on the controller for the host's Python. This needs pip and a package index.
-      - The task fails before it changes anything if the file is damaged, is built for another CPU architecture, or contains a different
-        product from the one that wrote the host's data.
+      - The task fails before it changes anything if the file is damaged, is built for another CPU architecture, or
+        contains a different product from the one that wrote the host's data.
     type: path
     default: auto
   extras:
-    description: The optional dependencies to include when V(auto) builds the archive, such as V(aws) or V(postgresql). Some C(auto_join)
-      providers, storage backends and seals need one. A configuration that needs a missing extra is rejected before anything changes.
+    description: The optional dependencies to include when V(auto) builds the archive, such as V(aws) or V(postgresql).
+      Some C(auto_join) providers, storage backends and seals need one. A configuration that needs a missing extra is
+      rejected before anything changes.
     type: list
     elements: str
     default: []
   archive_cache:
-    description: The directory on the controller that caches the archives built by V(auto) and the metadata of release files.
+    description: The directory on the controller that caches the archives built by V(auto) and the metadata of release
+      files.
     type: path
     default: ~/.cache/holdfast
   python:
-    description: The Python interpreter on the host that runs the node, version 3.11 or later. Under systemd it must not be in a home
-      directory. With V(python3), an installation keeps its interpreter, and a new one gets a newer Python if that is too old.
+    description: The Python interpreter on the host that runs the node, version 3.11 or later. Under systemd it must not
+      be in a home directory. With V(python3), an installation keeps its interpreter, and a new one gets a newer Python
+      if that is too old.
     type: str
     default: python3
   prefix:
     description:
       - The directory for the installed versions. The link C(current) points to the one that was installed last.
-      - For OpenBao and Vault, the default is C(/opt/openbao) or C(/opt/vault). The defaults of the other directories and of the account
-        change in the same way.
+      - For OpenBao and Vault, the default is C(/opt/openbao) or C(/opt/vault). The defaults of the other directories
+        and of the account change in the same way.
     type: path
     default: /opt/holdfast
   config_dir:
@@ -153,8 +159,8 @@ options:
     type: bool
     default: true
   tls_cert_src:
-    description: A file on the controller with the API listener's certificate. Without a certificate, the listener does not use TLS. The
-      certificate must be currently valid and must match the key and the CA.
+    description: A file on the controller with the API listener's certificate. Without a certificate, the listener does
+      not use TLS. The certificate must be currently valid and must match the key and the CA.
     type: path
   tls_key_src:
     description: A file on the controller with the certificate's private key.
@@ -189,19 +195,21 @@ options:
   settings:
     description:
       - Additional top-level configuration keys. Changing C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
-      - Below C(listener), C(plugin), C(service_registration) and C(user_lockout), nested keys are the labels of a block, and a list
-        repeats the block.
+      - Below C(listener), C(plugin), C(service_registration) and C(user_lockout), nested keys are the labels of a
+        block, and a list repeats the block.
       - For OpenBao and Vault, C(plugin_directory) is created.
     type: dict
     default: {}
   hcl:
-    description: Plain HCL that is appended to the configuration. It may contain secrets, because its values are never shown. It must not
-      set the storage, the seal, audit devices or anything else that has an option of its own. A change needs a restart.
+    description: Plain HCL that is appended to the configuration. It may contain secrets, because its values are never
+      shown. It must not set the storage, the seal, audit devices or anything else that has an option of its own. A
+      change needs a restart.
     type: str
     version_added: 0.3.0
   storage:
-    description: The storage backend. V(raft) stores the data on every server. V(postgresql) stores it in a database, and uses Raft only
-      to elect the active server (C(ha_storage)). A server that has data is never moved to another backend.
+    description: The storage backend. V(raft) stores the data on every server. V(postgresql) stores it in a database,
+      and uses Raft only to elect the active server (C(ha_storage)). A server that has data is never moved to another
+      backend.
     type: str
     choices: [raft, postgresql]
     default: raft
@@ -214,8 +222,8 @@ options:
       It is never shown.
     type: str
   postgresql_table:
-    description: With V(postgresql), the name of the table, optionally as C(schema.table). Clusters that share a database need different
-      tables.
+    description: With V(postgresql), the name of the table, optionally as C(schema.table). Clusters that share a
+      database need different tables.
     type: str
     default: openbao_kv_store
   ha_storage_settings:
@@ -223,13 +231,14 @@ options:
     type: dict
     default: {}
   listener_settings:
-    description: Additional keys for the C(listener) stanza. No restart is needed after a change to C(custom_response_headers),
-      C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
+    description: Additional keys for the C(listener) stanza. No restart is needed after a change to
+      C(custom_response_headers), C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
     type: dict
     default: {}
   retry_join:
-    description: The C(retry_join) stanzas of the configuration. An uninitialised server keeps trying all of them. A stanza without a CA
-      trusts O(tls_ca_src). Do not put secrets in an C(auto_join) expression; use O(service_environment).
+    description: The C(retry_join) stanzas of the configuration. An uninitialised server keeps trying all of them. A
+      stanza without a CA trusts O(tls_ca_src). Do not put secrets in an C(auto_join) expression; use
+      O(service_environment).
     type: list
     elements: dict
     default: []
@@ -268,35 +277,39 @@ options:
         description: A file on the host with the client certificate's private key.
         type: path
   service_environment:
-    description: A dictionary of environment variables for the node's process. Use it for secrets that must not be in the configuration,
-      such as V(AWS_SECRET_ACCESS_KEY). The values are never shown, and are stored in a file that only root can read (or only the task's
-      user, without O(create_user)). A change needs a restart.
+    description: A dictionary of environment variables for the node's process. Use it for secrets that must not be in
+      the configuration, such as V(AWS_SECRET_ACCESS_KEY). The values are never shown, and are stored in a file that
+      only root can read (or only the task's user, without O(create_user)). A change needs a restart.
     type: json
     default: '{}'
   seal:
-    description: The auto-unseal configuration. It maps a seal type, such as V(transit) or V(awskms), to the keys of the server's C(seal)
-      block. Only the server can read the resulting configuration, and no value is ever shown. Without this option, the servers need
-      unseal keys.
+    description: The auto-unseal configuration. It maps a seal type, such as V(transit) or V(awskms), to the keys of the
+      server's C(seal) block. Only the server can read the resulting configuration, and no value is ever shown. Without
+      this option, the servers need unseal keys.
     type: json
     default: '{}'
   seal_key_src:
-    description: A file on the controller with the key for the V(static) seal, in hex or base64. Used if O(seal) contains no key.
+    description: A file on the controller with the key for the V(static) seal, in hex or base64. Used if O(seal)
+      contains no key.
     type: path
   previous_seal_key_src:
     description:
-      - A file on the controller with the key that preceded O(seal_key_src). The server can decrypt data that was sealed with either key.
+      - A file on the controller with the key that preceded O(seal_key_src). The server can decrypt data that was sealed
+        with either key.
       - Ignored if the file does not exist.
     type: path
     version_added: 0.3.0
   audit:
-    description: The audit devices, as a list of dictionaries with C(type), C(path), C(description) and C(options), as in the API. The
-      directory of a log file is created. On Vault, also enable the devices with M(holdfast.raft.audit_devices).
+    description: The audit devices, as a list of dictionaries with C(type), C(path), C(description) and C(options), as
+      in the API. The directory of a log file is created. On Vault, also enable the devices with
+      M(holdfast.raft.audit_devices).
     type: json
     default: '[]'
   audit_log_days:
     description:
       - The number of daily audit logs that logrotate keeps. V(-1) keeps all, and V(0) installs no logrotate file.
-      - The file is installed under systemd or with O(create_user). It leaves out logs that another logrotate file names.
+      - The file is installed under systemd or with O(create_user). It leaves out logs that another logrotate file
+        names.
     type: int
     default: -1
     version_added: 0.3.0
@@ -384,7 +397,8 @@ pending_diff:
   type: list
   elements: str
 server:
-  description: The product, with its version if O(archive) is a release file. With O(state=absent), the product that was installed.
+  description: The product, with its version if O(archive) is a release file. With O(state=absent), the product that was
+    installed.
   returned: success
   type: str
   sample: OpenBao 2.6.2
@@ -394,12 +408,14 @@ configuration:
   type: str
   sample: /etc/openbao/default/openbao.hcl
 digest:
-  description: A hash of the request. A later task that gets this result as O(seen) uses it to check that its options are the same.
+  description: A hash of the request. A later task that gets this result as O(seen) uses it to check that its options
+    are the same.
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: str
   sample: 9b1c…
 audit_blocks:
-  description: The paths of the audit devices in the current configuration, and of those that are new or changed in the wanted one.
+  description: The paths of the audit devices in the current configuration, and of those that are new or changed in the
+    wanted one.
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: dict
   sample: {configured: [], added: [file/]}
@@ -422,8 +438,8 @@ restart:
   type: bool
   sample: false
 change:
-  description: An ID for the change of the configuration that the pending restart applies, or else that the last restart has applied. Empty
-    if that change concerns the version or the seal.
+  description: An ID for the change of the configuration that the pending restart applies, or else that the last restart
+    has applied. Empty if that change concerns the version or the seal.
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: str
   sample: 5d41402abc4b
@@ -440,8 +456,8 @@ version:
   type: str
   sample: 0.1.0-1f2e3d4c-cpython-311-x86_64-linux-gnu
 kept:
-  description: The reason why nothing was removed. Either O(remove_only) prevented it, or the unit or a directory belongs to another
-    program. Empty if the server is gone.
+  description: The reason why nothing was removed. Either O(remove_only) prevented it, or the unit or a directory
+    belongs to another program. Empty if the server is gone.
   returned: O(state) is V(absent)
   type: str
   sample: "the server on this host belongs to the cluster test, not to production: it and its data stay"
@@ -464,7 +480,8 @@ seal:
   description: The host's existing and desired seal blocks, without their secrets, for M(holdfast.raft.raft_preflight).
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: dict
-  sample: {configured: {}, wanted: {transit: {disabled: false, fingerprints: {}, key_name: unseal}}, missing: [transit.mount_path]}
+  sample: {configured: {}, wanted: {transit: {disabled: false, fingerprints: {}, key_name: unseal}},
+    missing: [transit.mount_path]}
   version_added: 0.3.0
 ca:
   description: The CA certificate that was on the host before the task, as PEM.
@@ -477,7 +494,8 @@ certificate:
   type: str
   sample: "-----BEGIN CERTIFICATE-----…"
 archive_for:
-  description: The platform that the server would be installed for. With O(seen), a later task then sends the archive at once.
+  description: The platform that the server would be installed for. With O(seen), a later task then sends the archive at
+    once.
   returned: when an installation is predicted
   type: str
   sample: cp311-x86_64-glibc2.36
@@ -515,7 +533,9 @@ TABLE = {"type": "dict", "default": {}}
 
 
 def text(default: str, *choices: str, kind: str = "str") -> dict[str, t.Any]:
-    """Return the Ansible argument spec of a module option with this default and, optionally, a list of allowed values."""
+    """Return the Ansible argument spec of a module option with this default and, optionally, a list of allowed
+    values.
+    """
     return {"type": kind, "default": default, **({"choices": list(choices)} if choices else {})}
 
 
@@ -524,7 +544,10 @@ JOIN = {
     **dict.fromkeys(("leader_ca_cert", "leader_client_cert"), TEXT),
     "auto_join_port": {"type": "int"},
     "leader_client_key": {"type": "str", "no_log": True},
-    **{f"{name}_file": {"type": "path", "no_log": False} for name in ("leader_ca_cert", "leader_client_cert", "leader_client_key")},
+    **{
+        f"{name}_file": {"type": "path", "no_log": False}
+        for name in ("leader_ca_cert", "leader_client_cert", "leader_client_key")
+    },
 }
 SPEC = {
     "state": text("present", "present", "configured", "planned", "restarted", "renewed", "previous", "absent"),
@@ -593,7 +616,9 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         if not module.params["_given"]:
             raise RaftError("this module needs its action plugin: call it as holdfast.raft.holdfast_node")
         found = node.present(
-            switch=module.params["restart"] or state == "restarted", always=state == "restarted", starts=state != "configured"
+            switch=module.params["restart"] or state == "restarted",
+            always=state == "restarted",
+            starts=state != "configured",
         )
     done = node.changes.done
     if state == "planned" and module.get_bin_path("dnf") and not module.get_bin_path("rclone"):

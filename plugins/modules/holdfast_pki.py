@@ -21,14 +21,14 @@ requirements:
   - cryptography >= 3.4
 options:
   path:
-    description: The directory for the files. The CA certificate is C(ca.pem). Each key is stored next to its certificate, such as
-      C(ca.key).
+    description: The directory for the files. The CA certificate is C(ca.pem). Each key is stored next to its
+      certificate, such as C(ca.key).
     type: path
     required: true
   state:
     description:
-      - V(absent) removes the certificates and keys of O(servers). If no other server has files here, it also removes the CA, the client
-        certificates and the directory, if that is then empty.
+      - V(absent) removes the certificates and keys of O(servers). If no other server has files here, it also removes
+        the CA, the client certificates and the directory, if that is then empty.
       - A certificate that does not cover the first entry of C(names) belongs to another server, and is kept.
     type: str
     choices: [present, absent]
@@ -50,8 +50,8 @@ options:
     type: int
     default: 30
   servers:
-    description: The servers, in the format of the filter P(holdfast.raft.members#filter). Two keys are used. C(host) names the files, and
-      C(names) lists the subject alternative names.
+    description: The servers, in the format of the filter P(holdfast.raft.members#filter). Two keys are used. C(host)
+      names the files, and C(names) lists the subject alternative names.
     type: list
     elements: dict
     default: []
@@ -65,21 +65,21 @@ options:
     type: bool
     default: false
   older_than:
-    description: Also reissue the certificates of O(servers) and O(clients) that are at least this many days old, or whose lifetime
-      differs from O(valid_days). V(0) reissues all of them.
+    description: Also reissue the certificates of O(servers) and O(clients) that are at least this many days old, or
+      whose lifetime differs from O(valid_days). V(0) reissues all of them.
     type: int
   ca_rotation:
     description:
       - Replaces the CA in three stages, without interrupting clients. Run each stage separately.
       - V(begin) creates the new CA. C(ca.pem) then contains both CAs; distribute it to all clients.
       - V(switch) reissues all certificates from the new CA.
-      - V(finish) removes the old CA from C(ca.pem). Run it once every client has the new CA. It fails unless every server presents a
-        certificate from the new CA at its C(url).
+      - V(finish) removes the old CA from C(ca.pem). Run it once every client has the new CA. It fails unless every
+        server presents a certificate from the new CA at its C(url).
     type: str
     choices: [begin, switch, finish]
   allow_ephemeral:
-    description: Allow creating keys and certificates on a path that is not mounted into the AWX execution environment. They are lost when
-      the job ends, including the CA's key.
+    description: Allow creating keys and certificates on a path that is not mounted into the AWX execution environment.
+      They are lost when the job ends, including the CA's key.
     type: bool
     default: false
 seealso:
@@ -123,8 +123,8 @@ EXAMPLES = r"""
 
 RETURN = r"""
 issued:
-  description: The reasons for issuing each certificate, by file name. C(mode of the key) alone means that only the key's permissions were
-    fixed.
+  description: The reasons for issuing each certificate, by file name. C(mode of the key) alone means that only the
+    key's permissions were fixed.
   returned: success
   type: dict
   sample: {"vault1.pem": ["expires soon"]}
@@ -142,16 +142,21 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x
 
 
 def files_to_remove(directory: str, servers: t.Sequence[str]) -> list[str]:
-    """Return the certificate and key files to remove: those of `servers`, plus the CA's and the clients' if no server remains."""
+    """Return the certificate and key files to remove: those of `servers`, plus the CA's and the clients' if no server
+    remains.
+    """
     found = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
     stems = {name: os.path.splitext(name)[0] for name in found if name.endswith((".pem", ".key"))}
     shared = {stem for stem in stems.values() if stem in ("ca", "ca-next") or stem.startswith("client-")}
     last = not set(stems.values()) - shared - set(servers)
-    return [name for name, stem in stems.items() if (stem in shared and last) or (stem in servers and stem not in shared)]
+    return [
+        name for name, stem in stems.items() if (stem in shared and last) or (stem in servers and stem not in shared)
+    ]
 
 
 def owns_files(directory: str, server: dict[str, t.Any]) -> bool:
-    """Return whether the certificate and key files named after `server` are really its own, judging by the names in the certificate.
+    """Return whether the certificate and key files named after `server` are really its own, judging by the names in the
+    certificate.
 
     Hosts in two inventories may have the same name.
     """
@@ -164,14 +169,20 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     directory = module.params["path"]
     if os.path.isdir(directory):
         x509.require_library()
-    files = files_to_remove(directory, [str(server.get("host")) for server in module.params["servers"] if owns_files(directory, server)])
+    files = files_to_remove(
+        directory, [str(server.get("host")) for server in module.params["servers"] if owns_files(directory, server)]
+    )
     if not module.check_mode:
         for name in files:
             os.unlink(os.path.join(directory, name))
             _progress.record(f"removed {name}")
         with contextlib.suppress(OSError):  # the directory is missing or not empty
             os.rmdir(directory)
-    return {"changed": bool(files), "issued": {}, "diff": {"before": "".join(f"{name}\n" for name in files), "after": ""}}
+    return {
+        "changed": bool(files),
+        "issued": {},
+        "diff": {"before": "".join(f"{name}\n" for name in files), "after": ""},
+    }
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -11,10 +11,12 @@ module: migration_canaries
 short_description: Create or remove the test logins of a move to another product
 version_added: 0.3.0
 description:
-  - Manages a secret, a policy, and an AppRole, a user and a token that may read only that secret. They have mounts of their own, whose
-    names begin with C(holdfast-canary-). M(holdfast.raft.migration_proof) logs in with them in the new cluster.
-  - Their credentials are derived from O(run_id) and the task's token, and are neither returned nor stored on the controller. Use the same
-    token in every step of a move. It must be allowed to choose a token's ID, as a root token is.
+  - Manages a secret, a policy, and an AppRole, a user and a token that may read only that secret. They have mounts of
+    their own, whose names begin with C(holdfast-canary-). M(holdfast.raft.migration_proof) logs in with them in the new
+    cluster.
+  - Their credentials are derived from O(run_id) and the task's token, and are neither returned nor stored on the
+    controller. Use the same token in every step of a move. It must be allowed to choose a token's ID, as a root token
+    is.
   - The canary token expires after a week. A later task completes the work of an interrupted one.
 author:
   - The holdfast developers (@holdfast)

@@ -12,10 +12,12 @@ short_description: Report what a move to another product would break
 version_added: 0.3.0
 description:
   - Reads the old cluster through its API, and changes nothing. The task succeeds even if there are RV(refusals).
-  - From Vault to OpenBao, it finds external plugins, policies that OpenBao cannot parse, templated rules that it would ignore, mounts,
-    database connections and transit keys of types that it lacks, and settings that it does not declare.
-  - The playbook C(holdfast.raft.migrate) also compares the old cluster with a copy in the new product, which finds more.
-  - In every direction it checks what no snapshot shows, which is the storage, the edition, the servers' TTL settings and the task's token.
+  - From Vault to OpenBao, it finds external plugins, policies that OpenBao cannot parse, templated rules that it would
+    ignore, mounts, database connections and transit keys of types that it lacks, and settings that it does not declare.
+  - The playbook C(holdfast.raft.migrate) also compares the old cluster with a copy in the new product, which finds
+    more.
+  - In every direction it checks what no snapshot shows, which is the storage, the edition, the servers' TTL settings
+    and the task's token.
   - The result can be passed to M(holdfast.raft.migration_proof) as its report.
 author:
   - The holdfast developers (@holdfast)
@@ -32,12 +34,14 @@ options:
     required: true
     choices: [holdfast, openbao, vault]
   leave_behind:
-    description: The API paths of the mounts that may stay behind, such as V(consul/), and the names of the accepted RV(findings).
+    description: The API paths of the mounts that may stay behind, such as V(consul/), and the names of the accepted
+      RV(findings).
     type: list
     elements: str
     default: []
   settings:
-    description: From Vault to OpenBao, report each setting that is not at its default, and that OpenBao 2.6 does not declare.
+    description: From Vault to OpenBao, report each setting that is not at its default, and that OpenBao 2.6 does not
+      declare.
     type: bool
     default: true
     version_added: 0.4.0
@@ -98,7 +102,8 @@ findings:
   sample: [{name: "auth/jwt/config:jwks_pairs", what: OpenBao drops jwks_pairs of this configuration., accepted: false}]
   version_added: 0.4.0
 accepted:
-  description: The entries of O(leave_behind) that name a finding. M(holdfast.raft.migration_proof) excuses these differences.
+  description: The entries of O(leave_behind) that name a finding. M(holdfast.raft.migration_proof) excuses these
+    differences.
   returned: success
   type: list
   elements: str

@@ -54,11 +54,12 @@ options:
   converter:
     description:
       - The program C(holdfast), which converts the snapshot.
-      - On the controller, the default is the collection's own server or that of the variable C(holdfast_node_archive). It is installed in
-        the directory C(holdfast_node_archive_cache).
+      - On the controller, the default is the collection's own server or that of the variable C(holdfast_node_archive).
+        It is installed in the directory C(holdfast_node_archive_cache).
     type: path
   seal:
-    description: To convert a snapshot with auto-unseal, the seal type with its settings, in the form of the variable C(holdfast_seal).
+    description: To convert a snapshot with auto-unseal, the seal type with its settings, in the form of the variable
+      C(holdfast_seal).
     type: json
   seal_key_file:
     description: The file with the key of the C(static) seal.

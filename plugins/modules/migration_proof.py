@@ -11,22 +11,25 @@ module: migration_proof
 short_description: Prove that a new cluster has the data of the old one
 version_added: 0.3.0
 description:
-  - Records an inventory of the old cluster through its API, and later compares the new cluster with it. The task fails on any difference,
-    and on anything that cannot be read. It reports names and counts, never values.
-  - It compares mounts and their settings, policies, every KV secret with its metadata and readable versions, AppRoles and their secret IDs,
-    users, token roles, JWT, OIDC and Kubernetes roles, entities, groups, tokens and their capabilities, and audit devices and their salts.
-    Times may differ by less than a second.
-  - Between Vault and OpenBao it also compares quotas, OIDC and MFA settings, and every configuration, role and key that the built-in
-    types of mounts declare. It never reads a path that issues credentials.
-  - With holdfast on either side, it compares the issuers, keys, roles, settings, certificates and revocations of PKI, SSH and transit
-    mounts. Each issuer must serve its CRL, and each transit key must accept ciphertexts, signatures and HMACs that the old cluster has
-    made. For a move to holdfast, give O(report) in both states.
+  - Records an inventory of the old cluster through its API, and later compares the new cluster with it. The task fails
+    on any difference, and on anything that cannot be read. It reports names and counts, never values.
+  - It compares mounts and their settings, policies, every KV secret with its metadata and readable versions, AppRoles
+    and their secret IDs, users, token roles, JWT, OIDC and Kubernetes roles, entities, groups, tokens and their
+    capabilities, and audit devices and their salts. Times may differ by less than a second.
+  - Between Vault and OpenBao it also compares quotas, OIDC and MFA settings, and every configuration, role and key that
+    the built-in types of mounts declare. It never reads a path that issues credentials.
+  - With holdfast on either side, it compares the issuers, keys, roles, settings, certificates and revocations of PKI,
+    SSH and transit mounts. Each issuer must serve its CRL, and each transit key must accept ciphertexts, signatures and
+    HMACs that the old cluster has made. For a move to holdfast, give O(report) in both states.
   - A field that only the old cluster returns is a difference, unless it has its default value.
   - If M(holdfast.raft.migration_canaries) ran before the recording, the comparison also logs in with the canaries.
-  - Use the same token in both states. It must be allowed to read everything and to use the transit keys, as a root token is.
+  - Use the same token in both states. It must be allowed to read everything and to use the transit keys, as a root
+    token is.
 notes:
-  - The API does not show passwords, private keys, deleted versions, leases or the cubbyholes of other tokens, so they are not compared.
-  - A token that expires before the comparison is not a difference. Its child tokens are, because the API does not show a token's parent.
+  - The API does not show passwords, private keys, deleted versions, leases or the cubbyholes of other tokens, so they
+    are not compared.
+  - A token that expires before the comparison is not a difference. Its child tokens are, because the API does not show
+    a token's parent.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -54,7 +57,8 @@ options:
     choices: [recorded, compared]
   path:
     description:
-      - The file of the inventory, which gets the mode 0600. It holds names and expiry times, and an HMAC in place of each value.
+      - The file of the inventory, which gets the mode 0600. It holds names and expiry times, and an HMAC in place of
+        each value.
       - It also holds the samples that the transit keys have made.
     type: path
     required: true
@@ -64,9 +68,10 @@ options:
     required: true
   report:
     description:
-      - The JSON report of C(holdfast operator raft snapshot convert), or the result of M(holdfast.raft.migration_check).
-      - What it leaves behind, replaces or lists as C(accepted) is not a difference. A token, user or role that it drops must not exist
-        in the new cluster.
+      - The JSON report of C(holdfast operator raft snapshot convert), or the result of
+        M(holdfast.raft.migration_check).
+      - What it leaves behind, replaces or lists as C(accepted) is not a difference. A token, user or role that it drops
+        must not exist in the new cluster.
     type: dict
   hash_key:
     description: The key of the HMACs, in place of the derived one.
@@ -141,7 +146,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import record
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import Canaries, derive
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import token_refusal
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.comparison import Comparison, Expected, difference
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.comparison import (
+    Comparison,
+    Expected,
+    difference,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import UNUSABLE
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
@@ -160,7 +169,9 @@ def conclude(differences: list[dict[str, str]], problem: str, advice: str, **res
     """Return the result, or raise RaftError with it if there are differences."""
     if not differences:
         return {**result, "differences": []}
-    kinds = ", ".join(f"{kind}: {count}" for kind, count in collections.Counter(entry["kind"] for entry in differences).items())
+    kinds = ", ".join(
+        f"{kind}: {count}" for kind, count in collections.Counter(entry["kind"] for entry in differences).items()
+    )
     names = shortened([" ".join(entry.values()) for entry in differences], MAX_IN_MESSAGE, separator="; ", last="; ")
     raise RaftError(f"{problem} ({kinds}): {names}. {advice}", **result, differences=differences[:MAX_RETURNED])
 
@@ -184,7 +195,10 @@ def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
 def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expected: Expected) -> dict[str, t.Any]:
     old = record.load(module.params["path"])
     if old.key_check != hasher.check:
-        raise Refused(f"{module.params['path']} was recorded with another token or run_id: use the same ones as for state=recorded")
+        raise Refused(
+            f"{module.params['path']} was recorded with another token or run_id: use the same ones as for "
+            "state=recorded"
+        )
     survey = Survey(reader, hasher, [old.product, reader.product], expected.left_behind, old.samples)
     new = survey.take()
     comparison = Comparison(old, new, expected, reader.now())
@@ -194,11 +208,14 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
         faults = Canaries(reader.leader, module.params["run_id"]).faults(expected.dropped)
         differences += [difference("canary", name, problem) for name, problem in faults.items() if problem]
         comparison.counts["canary"] = sum(not problem for problem in faults.values())
-    names = shortened([finding.name for finding in comparison.findings if finding.name not in expected.accepted], MAX_IN_MESSAGE)
+    names = shortened(
+        [finding.name for finding in comparison.findings if finding.name not in expected.accepted], MAX_IN_MESSAGE
+    )
     return conclude(
         differences,
         "the new cluster differs from the old one",
-        "Do not use the new cluster" + (f". To accept differences in another move, name them in leave_behind: {names}" if names else ""),
+        "Do not use the new cluster"
+        + (f". To accept differences in another move, name them in leave_behind: {names}" if names else ""),
         changed=False,
         counts=dict(comparison.counts),
         settings_only=sorted(set(old.settings_only) & set(new.settings_only)),
@@ -210,7 +227,9 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     expected, cluster = Expected.of(module.params["report"]), _module.cluster_of(module)
-    hasher = record.Hasher(module.params["hash_key"] or derive(cluster.settings.token, module.params["run_id"], "inventory"))
+    hasher = record.Hasher(
+        module.params["hash_key"] or derive(cluster.settings.token, module.params["run_id"], "inventory")
+    )
     with Reader(cluster.leader()) as reader:
         if refusal := token_refusal(reader):
             raise Refused(refusal)

@@ -12,8 +12,8 @@ short_description: Internal. Run one step of the playbook migrate
 version_added: 0.3.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.migrate).
-  - It works on the controller with the APIs of both clusters, and keeps the record of the migration. Register its result as
-    C(holdfast_plan).
+  - It works on the controller with the APIs of both clusters, and keeps the record of the migration. Register its
+    result as C(holdfast_plan).
   - A step that is not due does nothing. The result has more keys than are documented here, which are internal.
 author:
   - The holdfast developers (@holdfast)
@@ -33,7 +33,8 @@ options:
     choices: [plan, save, restore, unseal, prove, settle, release, end]
     required: true
   location:
-    description: Where the server is on the task's host, as for M(holdfast.raft.raft_drill). The trial of the move runs its program.
+    description: Where the server is on the task's host, as for M(holdfast.raft.raft_drill). The trial of the move runs
+      its program.
     type: dict
     version_added: 0.4.0
 seealso:
@@ -67,7 +68,11 @@ starting:
 from ansible.module_utils.basic import AnsibleModule
 
 SPEC = {
-    "step": {"type": "str", "choices": ["plan", "save", "restore", "unseal", "prove", "settle", "release", "end"], "required": True},
+    "step": {
+        "type": "str",
+        "choices": ["plan", "save", "restore", "unseal", "prove", "settle", "release", "end"],
+        "required": True,
+    },
     "location": {"type": "dict"},
 }
 

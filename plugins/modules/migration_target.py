@@ -112,8 +112,12 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    lists = {name: {"type": "list", "elements": "str", "default": []} for name in ("remove", "revoke_jobs_of", "declare")}
-    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication(), **lists}, supports_check_mode=True)
+    lists = {
+        name: {"type": "list", "elements": "str", "default": []} for name in ("remove", "revoke_jobs_of", "declare")
+    }
+    module = AnsibleModule(
+        argument_spec={**_module.connection(), **_module.authentication(), **lists}, supports_check_mode=True
+    )
     _module.run(module, run)
 
 

@@ -13,7 +13,8 @@ version_added: 0.3.0
 description:
   - Internal. This is a step of the playbooks of this collection.
   - It runs one module on the controller, as the user and with the Python of C(ansible-playbook).
-  - Unlike C(delegate_to), it ignores the connection, C(become) and interpreter variables that an inventory sets for all hosts.
+  - Unlike C(delegate_to), it ignores the connection, C(become) and interpreter variables that an inventory sets for all
+    hosts.
   - Give exactly one option. The result is that of the module.
 author:
   - The holdfast developers (@holdfast)
@@ -77,7 +78,12 @@ SPEC = {name: {"type": "dict", "no_log": False} for name in ("command", "copy", 
 def main() -> None:
     """Fail with a hint. The action plugin of the same name does the work, so Ansible never runs this in a playbook."""
     module = AnsibleModule(argument_spec=SPEC, supports_check_mode=True)
-    module.fail_json(msg="on_controller works on the controller only: call it as holdfast.raft.on_controller, in a task of a playbook")
+    module.fail_json(
+        msg=(
+            "on_controller works on the controller only: call it as holdfast.raft.on_controller, in a task of a "
+            "playbook"
+        )
+    )
 
 
 if __name__ == "__main__":

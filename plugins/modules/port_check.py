@@ -12,8 +12,8 @@ short_description: Internal. Test the connections between a cluster's hosts
 version_added: 0.4.0
 description:
   - Internal. This is a step of the playbooks C(build) and C(recover_quorum).
-  - Opens TCP connections to other hosts, and sends no data. Where no server runs yet, a listener stands in for at most two minutes, also
-    in check mode.
+  - Opens TCP connections to other hosts, and sends no data. Where no server runs yet, a listener stands in for at most
+    two minutes, also in check mode.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -115,7 +115,9 @@ def main() -> None:
         ports.stop_listener(listen[0])
     with ThreadPoolExecutor(len(targets) or 1) as pool:
         failures = {url: found for url, found in zip(targets, pool.map(failure, targets)) if found}
-    module.exit_json(changed=False, listening=listening, failures=failures, zones=zones(module, module.params["blocked"]))
+    module.exit_json(
+        changed=False, listening=listening, failures=failures, zones=zones(module, module.params["blocked"])
+    )
 
 
 if __name__ == "__main__":

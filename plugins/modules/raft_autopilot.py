@@ -11,10 +11,10 @@ module: raft_autopilot
 short_description: Configure autopilot of a Raft cluster
 version_added: 0.1.0
 description:
-  - Updates the autopilot settings that are given and differ from the current ones. Durations are compared by value, so V(1m) equals
-    V(60s).
-  - Zero values are rejected, because the servers treat them as not set. The exception is O(min_quorum=0) on holdfast, where it is the
-    default.
+  - Updates the autopilot settings that are given and differ from the current ones. Durations are compared by value, so
+    V(1m) equals V(60s).
+  - Zero values are rejected, because the servers treat them as not set. The exception is O(min_quorum=0) on holdfast,
+    where it is the default.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -32,7 +32,8 @@ options:
     description: The minimum number of voters that dead server cleanup must leave. At least 3.
     type: int
   last_contact_threshold:
-    description: How long a server may be out of contact before it counts as unhealthy, in seconds or as a duration such as V(10s).
+    description: How long a server may be out of contact before it counts as unhealthy, in seconds or as a duration such
+      as V(10s).
     type: str
   dead_server_last_contact_threshold:
     description: How long a server must be out of contact before dead server cleanup removes it. At least V(1m).
@@ -104,7 +105,10 @@ def differing(asked: dict[str, object], stored: dict[str, object]) -> dict[str, 
 
 
 def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
-    """Return the autopilot settings that the task gives. Raises RaftError for 0 or less where the server would ignore that value."""
+    """Return the autopilot settings that the task gives.
+
+    Raises RaftError for 0 or less where the server would ignore that value.
+    """
     asked = {name: params[name] for name in ("cleanup_dead_servers", *DURATIONS, *NUMBERS) if params[name] is not None}
     for name in (*DURATIONS, *NUMBERS):
         if name in asked and seconds(asked[name]) <= 0 and not (holdfast and (name, asked[name]) == ("min_quorum", 0)):
@@ -113,14 +117,18 @@ def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
 
 
 def check(configuration: dict[str, object]) -> None:
-    """Raise RaftError if autopilot's `cleanup_dead_servers` is on with a quorum or contact threshold so low that servers reject it."""
+    """Raise RaftError if autopilot's `cleanup_dead_servers` is on with a quorum or contact threshold so low that
+    servers reject it.
+    """
     if not configuration.get("cleanup_dead_servers"):
         return
     if int(str(configuration.get("min_quorum") or 0)) < LOWEST_MIN_QUORUM:
         raise RaftError(f"cleanup_dead_servers needs a min_quorum of at least {LOWEST_MIN_QUORUM}; nothing was changed")
     threshold = configuration.get("dead_server_last_contact_threshold")
     if threshold is not None and seconds(threshold) < MIN_DEAD_THRESHOLD_S:
-        raise RaftError("with cleanup_dead_servers, dead_server_last_contact_threshold must be at least 1m; nothing was changed")
+        raise RaftError(
+            "with cleanup_dead_servers, dead_server_last_contact_threshold must be at least 1m; nothing was changed"
+        )
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -139,7 +147,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
         after = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
         missed = differing(todo, after)
         if missed:
-            raise RaftError(f"{leader.url} accepted the autopilot configuration but did not change {', '.join(sorted(missed))}")
+            raise RaftError(
+                f"{leader.url} accepted the autopilot configuration but did not change {', '.join(sorted(missed))}"
+            )
     return {**_module.changes(before, after), "configuration": after}
 
 

@@ -11,13 +11,16 @@ module: raft_bootstrap
 short_description: Initialise the first server of a cluster and store its unseal keys
 version_added: 0.1.0
 description:
-  - Initialises O(url) if neither it nor any of O(peers) is initialised, and stores the response (the unseal keys and the root token).
-  - C(sys/init) returns the keys only once. The module therefore tests the key store first (it creates, writes, syncs and reads back a
-    file), and then saves the response in a single synced write.
-  - While it runs, the module locks the key store with a C(.lock) file next to O(shares_file), and a concurrent run fails. The lock file
-    stays, and records O(url) and O(peers) as the servers that the keys belong to.
-  - If a run is killed after the response arrives but before it is saved, the next run reports this and explains what to do.
-  - With O(ha_storage=true), the module activates Raft on a server that stores its data elsewhere (C(sys/storage/raft/bootstrap)).
+  - Initialises O(url) if neither it nor any of O(peers) is initialised, and stores the response (the unseal keys and
+    the root token).
+  - C(sys/init) returns the keys only once. The module therefore tests the key store first (it creates, writes, syncs
+    and reads back a file), and then saves the response in a single synced write.
+  - While it runs, the module locks the key store with a C(.lock) file next to O(shares_file), and a concurrent run
+    fails. The lock file stays, and records O(url) and O(peers) as the servers that the keys belong to.
+  - If a run is killed after the response arrives but before it is saved, the next run reports this and explains what to
+    do.
+  - With O(ha_storage=true), the module activates Raft on a server that stores its data elsewhere
+    (C(sys/storage/raft/bootstrap)).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -31,8 +34,8 @@ options:
   peers:
     description:
       - API addresses of the cluster's other servers. If one of them is initialised, there is nothing to do.
-      - Otherwise the module waits for unreachable peers. If a peer stays unreachable, nothing is initialised, because that peer might be
-        initialised already.
+      - Otherwise the module waits for unreachable peers. If a peer stays unreachable, nothing is initialised, because
+        that peer might be initialised already.
     type: list
     elements: str
     default: []
@@ -45,19 +48,21 @@ options:
     type: int
     default: 3
   pgp_keys:
-    description: Public PGP keys (base64), one for each unseal key. The server encrypts the unseal keys with them before it returns them.
+    description: Public PGP keys (base64), one for each unseal key. The server encrypts the unseal keys with them before
+      it returns them.
     type: list
     elements: str
   pgp_key_files:
     description:
-      - Like O(pgp_keys), but as files from C(gpg --export) on the host where the module runs. One unseal key is generated for each file.
+      - Like O(pgp_keys), but as files from C(gpg --export) on the host where the module runs. One unseal key is
+        generated for each file.
       - holdfast needs its C(pgp) extra for this.
     type: list
     elements: path
   share_dir:
-    description: With O(pgp_key_files), a directory that receives each encrypted unseal key as a separate file, such as C(ann.asc) for the
-      PGP key C(ann.gpg). Each key holder can use their file as O(holdfast.raft.raft_unseal#module:shares_file). The encrypted keys are
-      also stored in O(shares_file).
+    description: With O(pgp_key_files), a directory that receives each encrypted unseal key as a separate file, such as
+      C(ann.asc) for the PGP key C(ann.gpg). Each key holder can use their file as
+      O(holdfast.raft.raft_unseal#module:shares_file). The encrypted keys are also stored in O(shares_file).
     type: path
   root_token_pgp_key:
     description: Public PGP key (base64) that the root token is encrypted with.
@@ -76,19 +81,19 @@ options:
     elements: str
   shares_file:
     description:
-      - The file that stores the response as JSON, with mode 0600, on the host where the module runs. A missing directory is created with
-        mode 0700. A file that already contains keys is never overwritten.
+      - The file that stores the response as JSON, with mode 0600, on the host where the module runs. A missing
+        directory is created with mode 0700. A file that already contains keys is never overwritten.
       - Set exactly one of O(shares_file), O(shares_command) and O(return_shares).
     type: path
   allow_ephemeral:
-    description: Allow writing O(shares_file) and O(share_dir) to a path that is not known to be mounted into the AWX execution
-      environment.
+    description: Allow writing O(shares_file) and O(share_dir) to a path that is not known to be mounted into the AWX
+      execution environment.
     type: bool
     default: false
   shares_command:
     description:
-      - A command that stores the response. To save, it is called with the extra argument C(store) and the JSON on standard input. With
-        the extra argument C(read), it must print that JSON.
+      - A command that stores the response. To save, it is called with the extra argument C(store) and the JSON on
+        standard input. With the extra argument C(read), it must print that JSON.
       - If nothing is stored yet, C(read) must print nothing and exit with status 0.
     type: list
     elements: str
@@ -101,8 +106,8 @@ options:
     type: bool
     default: false
   ha_storage:
-    description: Set this if Raft is used only for C(ha_storage). The server must be unsealed. The module uses O(token) or the stored root
-      token.
+    description: Set this if Raft is used only for C(ha_storage). The server must be unsealed. The module uses O(token)
+      or the stored root token.
     type: bool
     default: false
 seealso:
@@ -172,7 +177,8 @@ initialized_url:
   type: str
   sample: https://10.0.0.1:8200
 shares_file:
-  description: The file with the unseal keys and the root token, if a file is used. Empty if the cluster was initialised by other means.
+  description: The file with the unseal keys and the root token, if a file is used. Empty if the cluster was initialised
+    by other means.
   returned: success
   type: str
   sample: /home/ops/.holdfast/init.json
@@ -242,7 +248,9 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
     before = job.assume([forecast.after_start(url) for url in stopped_urls]) if stopped_urls else job.observe()
     kept = params["shares_file"] or ""
     if kept and job.initialized_url and job.kept is None:
-        module.warn(f"the cluster is initialised already and {kept} does not exist; its unseal keys are kept in another place")
+        module.warn(
+            f"the cluster is initialised already and {kept} does not exist; its unseal keys are kept in another place"
+        )
         kept = ""
     result: dict[str, object] = {"initialized_url": job.initialized_url, "shares_file": kept, "share_files": []}
     if not job.initialized_url and params["share_dir"]:
@@ -263,9 +271,16 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
 
 
 def _after_init(
-    module: AnsibleModule, job: seal_init.Bootstrap, answer: bytes | None, before: dict[str, t.Any], result: dict[str, object]
+    module: AnsibleModule,
+    job: seal_init.Bootstrap,
+    answer: bytes | None,
+    before: dict[str, t.Any],
+    result: dict[str, object],
 ) -> dict[str, object]:
-    """Run the steps after initialisation. A failure here must still return `result`, because the server issues the keys only once."""
+    """Run the steps after initialisation.
+
+    A failure here must still return `result`, because the server issues the keys only once.
+    """
     params = module.params
     if answer is not None and params["return_shares"]:
         result["init"] = json.loads(answer)
@@ -275,10 +290,12 @@ def _after_init(
         job.unseal(params["wait"])
     if params["ha_storage"] and not job.activate_ha_storage():
         module.warn(
-            f"{params['url']} was not changed: other servers already form a cluster on its storage. Join it to that cluster with raft_join"
+            f"{params['url']} was not changed: other servers already form a cluster on its storage. Join it to that "
+            "cluster with raft_join"
         )
     after = job.observe()
-    _claim(job.key_store, params, proven=before["sealed"] and not after["sealed"])  # the stored keys unsealed the server
+    # the stored keys unsealed the server
+    _claim(job.key_store, params, proven=before["sealed"] and not after["sealed"])
     return {**_module.changes(before, after), **result, "initialized_url": job.initialized_url}
 
 
@@ -299,7 +316,9 @@ def _write_share_files(module: AnsibleModule, shares: list[str]) -> list[str]:
         return pgp.write(params["share_dir"], params["pgp_key_files"], shares)
     except OSError as exc:
         where = params["shares_file"] or "the key store"
-        module.warn(f"the encrypted shares are in {where} only, since {params['share_dir']} cannot be written: {exc.strerror}")
+        module.warn(
+            f"the encrypted shares are in {where} only, since {params['share_dir']} cannot be written: {exc.strerror}"
+        )
         return []
 
 
@@ -333,7 +352,10 @@ def main() -> None:
     kept = [module.params["shares_file"], module.params["shares_command"], module.params["return_shares"]]
     if sum(1 for place in kept if place) != 1:
         module.fail_json(
-            msg="set exactly one of shares_file, shares_command and return_shares: the server returns the unseal keys only once"
+            msg=(
+                "set exactly one of shares_file, shares_command and return_shares: the server returns the unseal keys "
+                "only once"
+            )
         )
     if module.params["unseal"] and (module.params["pgp_keys"] or module.params["pgp_key_files"]):
         module.fail_json(msg="unseal is not possible with PGP keys: only their owners can decrypt the shares")

@@ -12,14 +12,16 @@ short_description: Manage a private CA and the certificates it issues
 version_added: 0.1.0
 description:
   - Creates a CA, or a server or client certificate signed by that CA, for a cluster's API listeners and their clients.
-  - A certificate is reissued if it is missing, is not valid yet, expires soon, or does not match its names, key or CA. The key is reused.
-  - A CA that expires soon is renewed with the same key. If the CA is not currently valid or its key is missing, the task fails. The CA is
-    never replaced, because clients trust it.
-  - A new key gets mode 0600. A stricter mode is kept, and so is C(0640), which lets a service read the key through its group. A key that
-    other users can read or change is reset to 0600, and its certificate is kept.
+  - A certificate is reissued if it is missing, is not valid yet, expires soon, or does not match its names, key or CA.
+    The key is reused.
+  - A CA that expires soon is renewed with the same key. If the CA is not currently valid or its key is missing, the
+    task fails. The CA is never replaced, because clients trust it.
+  - A new key gets mode 0600. A stricter mode is kept, and so is C(0640), which lets a service read the key through its
+    group. A key that other users can read or change is reset to 0600, and its certificate is kept.
 deprecated:
   removed_at_date: '9999-12-31'
-  why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a placeholder.
+  why: No playbook of this collection uses it. It keeps working in every later version, and the date is only a
+    placeholder.
   alternative: Use M(holdfast.raft.holdfast_pki).
 author:
   - The holdfast developers (@holdfast)
@@ -128,7 +130,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
         raise RaftError(f"usage={params['usage']} needs both ca_cert and ca_key; nothing was changed")
     if params["usage"] == "ca" and not os.path.exists(params["privatekey_path"]):
         _ephemeral.check(params["privatekey_path"], allow_ephemeral=True)
-    place = certificate.CertificatePaths(params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or "")
+    place = certificate.CertificatePaths(
+        params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or ""
+    )
     wanted = certificate.CertificateSpec(
         usage=params["usage"],
         common_name=params["common_name"],

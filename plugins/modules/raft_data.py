@@ -11,10 +11,10 @@ module: raft_data
 short_description: Read a server's Raft log from its disk, and recover it after quorum loss
 version_added: 0.3.0
 description:
-  - Reads the end of the Raft log and the membership from the data directory of a holdfast, OpenBao or Vault server. This needs no keys and
-    no quorum, and the server may be running.
-  - The other states are the steps of the playbook C(holdfast.raft.recover_quorum) on one host. Use that playbook instead, because it
-    chooses the right server and checks that the recovery is safe.
+  - Reads the end of the Raft log and the membership from the data directory of a holdfast, OpenBao or Vault server.
+    This needs no keys and no quorum, and the server may be running.
+  - The other states are the steps of the playbook C(holdfast.raft.recover_quorum) on one host. Use that playbook
+    instead, because it chooses the right server and checks that the recovery is safe.
   - No data is deleted. Old data stays in a folder C(before-recovery-TIME) inside the data directory.
   - The module runs on the server's host and needs only Python's standard library.
 author:
@@ -29,8 +29,8 @@ options:
       - V(stopped) stops the server and disables its service.
       - V(copied) copies the data of a stopped server, unless there is a copy of the same log.
       - V(moved) moves the data of a stopped server aside, so that the server starts empty.
-      - V(recovered) makes a stopped server the only voter of its cluster. This needs the copy. OpenBao and Vault complete the change when
-        they are unsealed.
+      - V(recovered) makes a stopped server the only voter of its cluster. This needs the copy. OpenBao and Vault
+        complete the change when they are unsealed.
       - V(started) starts the server and enables its service.
       - V(finished) records that the recovery is complete.
     type: str
@@ -40,23 +40,24 @@ options:
     description: With O(state=recovered), the server's node ID.
     type: str
   address:
-    description: With O(state=recovered), the cluster address of an OpenBao or Vault server, as C(HOST:PORT). holdfast uses the address
-      in its configuration.
+    description: With O(state=recovered), the cluster address of an OpenBao or Vault server, as C(HOST:PORT). holdfast
+      uses the address in its configuration.
     type: str
   absent:
-    description: With O(state=recovered), the node IDs of the old members that take no part in the recovery. They are kept in
-      RV(recovery).
+    description: With O(state=recovered), the node IDs of the old members that take no part in the recovery. They are
+      kept in RV(recovery).
     type: list
     elements: str
     default: []
   ignore_quorum:
-    description: With O(state=recovered), recover a holdfast server although a quorum of the old voters accepts connections.
+    description: With O(state=recovered), recover a holdfast server although a quorum of the old voters accepts
+      connections.
     type: bool
     default: false
   audit_devices:
     description:
-      - With O(state=read), audit devices by path that the running server must be able to use. Each has C(type) and C(options), and
-        C(entry) with the entry of C(holdfast_audit) to suggest.
+      - With O(state=read), audit devices by path that the running server must be able to use. Each has C(type) and
+        C(options), and C(entry) with the entry of C(holdfast_audit) to suggest.
       - A write to each log file is tried with the server's account, in its mount namespace. Nothing is left behind.
     type: dict
     default: {}
@@ -90,12 +91,14 @@ installed:
   type: bool
   sample: true
 node_id:
-  description: The server's node ID, or an empty string if neither its environment, its configuration nor its data has one.
+  description: The server's node ID, or an empty string if neither its environment, its configuration nor its data has
+    one.
   returned: success
   type: str
   sample: vault1
 cluster_addr:
-  description: The setting C(cluster_addr) of the server's configuration, or an empty string if it is missing or a template.
+  description: The setting C(cluster_addr) of the server's configuration, or an empty string if it is missing or a
+    template.
   returned: success
   type: str
   sample: https://192.0.2.11:8201
@@ -110,16 +113,19 @@ auto_unseal:
   type: bool
   sample: false
 initializes_itself:
-  description: Whether the server's configuration has an C(initialize) block, with which it founds a new cluster if it has no data.
+  description: Whether the server's configuration has an C(initialize) block, with which it founds a new cluster if it
+    has no data.
   returned: success
   type: bool
   sample: false
   version_added: 0.4.0
 audit_blocks:
-  description: The audit devices in the server's configuration by path. The value of an option that may be a secret is replaced by its hash.
+  description: The audit devices in the server's configuration by path. The value of an option that may be a secret is
+    replaced by its hash.
   returned: success
   type: dict
-  sample: {file/: {type: file, description: "", options: {file_path: /var/log/openbao-audit/requests.log}, local: false}}
+  sample: {file/: {type: file, description: "",
+    options: {file_path: /var/log/openbao-audit/requests.log}, local: false}}
 last_term:
   description: The term of the log's last entry, or 0 if the server has no data.
   returned: success
@@ -168,7 +174,8 @@ free:
   type: int
   sample: 8589934592
 copy:
-  description: The folder that has a copy of the current log, or to which O(state=moved) has moved the data. Otherwise empty.
+  description: The folder that has a copy of the current log, or to which O(state=moved) has moved the data. Otherwise
+    empty.
   returned: success
   type: str
   sample: /var/lib/holdfast/default/before-recovery-20260101T120000Z
@@ -179,7 +186,8 @@ old_position:
   elements: int
   sample: [3, 630]
 recovery:
-  description: The record of the last recovery that kept this server's data, or null. C(position) is the term and index before it.
+  description: The record of the last recovery that kept this server's data, or null. C(position) is the term and index
+    before it.
   returned: success
   type: dict
   sample: {position: [3, 634], absent: [vault2, vault3], finished: false}
@@ -208,7 +216,8 @@ audit_errors:
   elements: str
   sample: []
 recoverable:
-  description: V(false) for a server of O(location.service) that runs a holdfast version without C(operator raft recover).
+  description: V(false) for a server of O(location.service) that runs a holdfast version without
+    C(operator raft recover).
   returned: with O(state=read)
   type: bool
   sample: true
@@ -223,7 +232,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, location
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory, Record
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable, Unsupported
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import (
+    Position,
+    RaftLog,
+    Unreadable,
+    Unsupported,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.server import Server, listening
 
 Result = t.Dict[str, t.Any]
@@ -241,11 +255,15 @@ class Host:
         self._data = DataDirectory(self._path or "/nonexistent")
         self._server = Server(module, self._installation, self._path)
         if self._unmanaged and (errors := self._installation.settings.errors):
-            raise Refused(f"the configuration of {self._installation.unit} cannot be read ({'; '.join(errors)}). Correct it, and run again")
+            raise Refused(
+                f"the configuration of {self._installation.unit} cannot be read ({'; '.join(errors)}). Correct it, and "
+                "run again"
+            )
         if self._server.installed and not self._path:
             raise Refused(
-                f"the configuration of {self._installation.unit} has no Raft storage with an absolute path. If the server uses Raft "
-                "storage, name its directory with location.storage_path (in the playbooks: holdfast_data_dir)"
+                f"the configuration of {self._installation.unit} has no Raft storage with an absolute path. If the "
+                "server uses Raft storage, name its directory with location.storage_path (in the playbooks: "
+                "holdfast_data_dir)"
             )
 
     def report(self) -> Result:
@@ -290,10 +308,15 @@ class Host:
         is_holdfast, devices = bool(log.cluster_id), self._module.params["audit_devices"]
         return {
             "changed": False,
-            "audit_errors": audit.arrival_errors(devices, self._installation.service.pid, self._installation.unit) if devices else [],
-            "listening": [peer.node_id for peer in log.members if peer.node_id in answering and peer.voter and peer.node_id != own],
+            "audit_errors": audit.arrival_errors(devices, self._installation.service.pid, self._installation.unit)
+            if devices
+            else [],
+            "listening": [
+                peer.node_id for peer in log.members if peer.node_id in answering and peer.voter and peer.node_id != own
+            ],
             "answering": answering,
-            "recoverable": not (self._unmanaged and is_holdfast and self._server.installed) or self._server.has_recover_command(),
+            "recoverable": not (self._unmanaged and is_holdfast and self._server.installed)
+            or self._server.has_recover_command(),
         }
 
     def stopped(self) -> Result:
@@ -320,12 +343,19 @@ class Host:
     def recovered(self) -> Result:
         params, log, folder = self._module.params, self._log_of_stopped_server(), self._data.current_copy()
         record = self._data.record()
-        if not folder and record and not record["finished"] and [peer.node_id for peer in log.members] == [params["node_id"]]:
+        if (
+            not folder
+            and record
+            and not record["finished"]
+            and [peer.node_id for peer in log.members] == [params["node_id"]]
+        ):
             return {"changed": False}
         if not folder:
             raise Refused(f"{self._path} has no copy of its current data. Make one with state=copied first")
         if not self._dry:
-            self._data.write_record(Record(position=list(log.position), absent=params["absent"], finished=False), folder)
+            self._data.write_record(
+                Record(position=list(log.position), absent=params["absent"], finished=False), folder
+            )
             _progress.record("recorded the start of the recovery")
             if log.cluster_id:
                 self._server.recover_command("-force", *(["-ignore-quorum"] if params["ignore_quorum"] else []))
@@ -337,7 +367,10 @@ class Host:
 
     def started(self) -> Result:
         if not self._server.installed:
-            raise Refused("state=started needs the systemd unit location.service, or a server that the module holdfast_node has installed")
+            raise Refused(
+                "state=started needs the systemd unit location.service, or a server that the module holdfast_node has "
+                "installed"
+            )
         due = not self._server.running or self._server.disabled
         if due and not self._dry:
             self._server.start()
@@ -353,7 +386,10 @@ class Host:
 
     def _require_stopped(self) -> None:
         if self._server.running:
-            raise Refused(f"the server is running, so its data was left alone. Stop it first: {self._installation.commands['stop']}")
+            raise Refused(
+                "the server is running, so its data was left alone. Stop it first: "
+                f"{self._installation.commands['stop']}"
+            )
 
     def _log_of_stopped_server(self) -> RaftLog:
         self._require_stopped()
@@ -371,8 +407,9 @@ class Host:
             raise Refused(f"{exc}. {advice}") from None
         if (found["last_term"], found["last_index"]) != log.position:
             raise Refused(
-                f"holdfast finds the end of its log at term {found['last_term']}, index {found['last_index']}, and this collection at "
-                f"term {log.position.term}, index {log.position.entry}. Use the collection that belongs to the server's version"
+                f"holdfast finds the end of its log at term {found['last_term']}, index {found['last_index']}, and "
+                f"this collection at term {log.position.term}, index {log.position.entry}. Use the collection that "
+                "belongs to the server's version"
             )
 
 

@@ -11,15 +11,17 @@ module: raft_drill
 short_description: Restore a snapshot of holdfast, OpenBao or Vault in a sandbox, and read every secret
 version_added: 0.3.0
 description:
-  - Runs on the host of a server, and restores a snapshot into a temporary server of the same program. That server runs inside
-    bubblewrap, without a network and without the host's data and sockets. The real server is not touched, and need not run.
-  - Opens the copy with the given keys, and reads every KV secret. With O(package), it then starts that version on the copy and compares
-    the data.
-  - For the seals C(transit) and C(awskms), a relay lets the copy use the key of this host's server. If that fails, or with another key
-    service, it verifies only the archive.
-  - All paths except O(location) and O(python) are on the controller. Keys and the snapshot reach the host on standard input, and are
-    never written to its disk. So C(become) must work without a terminal, as for pipelining.
-  - Installs bubblewrap and rclone from the host's distribution if they are needed and missing. Nothing else counts as a change.
+  - Runs on the host of a server, and restores a snapshot into a temporary server of the same program. That server runs
+    inside bubblewrap, without a network and without the host's data and sockets. The real server is not touched, and
+    need not run.
+  - Opens the copy with the given keys, and reads every KV secret. With O(package), it then starts that version on the
+    copy and compares the data.
+  - For the seals C(transit) and C(awskms), a relay lets the copy use the key of this host's server. If that fails, or
+    with another key service, it verifies only the archive.
+  - All paths except O(location) and O(python) are on the controller. Keys and the snapshot reach the host on standard
+    input, and are never written to its disk. So C(become) must work without a terminal, as for pipelining.
+  - Installs bubblewrap and rclone from the host's distribution if they are needed and missing. Nothing else counts as a
+    change.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -49,7 +51,8 @@ options:
       - The drill fails if the newest snapshot is older than twice the interval.
     type: dict
   snapshot:
-    description: The snapshot to take from a target or directory, as a cluster ID or a file's name. By default it is the newest.
+    description: The snapshot to take from a target or directory, as a cluster ID or a file's name. By default it is the
+      newest.
     type: str
     default: ""
   cluster_id:
@@ -73,13 +76,15 @@ options:
     type: dict
     default: {}
   seal:
-    description: The servers' seals by type, as in C(holdfast_seal). It is used for a key service that the host's configuration lacks.
+    description: The servers' seals by type, as in C(holdfast_seal). It is used for a key service that the host's
+      configuration lacks.
     type: dict
     default: {}
     version_added: 0.4.0
   package:
     description:
-      - The release file of OpenBao or Vault, or the holdfast archive, to rehearse an upgrade with. V(auto) is this collection's holdfast.
+      - The release file of OpenBao or Vault, or the holdfast archive, to rehearse an upgrade with. V(auto) is this
+        collection's holdfast.
       - There is no rehearsal if the host already runs that version.
     type: str
     default: ""
@@ -131,8 +136,8 @@ report:
   type: dict
   contains:
     verdict:
-      description: V(passed), V(archive_only) if the seal's key service is unavailable, V(failed), or V(refused) if the drill could not be
-        tried.
+      description: V(passed), V(archive_only) if the seal's key service is unavailable, V(failed), or V(refused) if the
+        drill could not be tried.
       type: str
       sample: passed
     reason:
@@ -186,7 +191,8 @@ report:
       type: float
       sample: 14.9
     upgrade:
-      description: The version with which an upgrade was rehearsed successfully, and the mounts, auth methods and policies that it added.
+      description: The version with which an upgrade was rehearsed successfully, and the mounts, auth methods and
+        policies that it added.
       type: dict
       sample: {version: 2.0.1, added: [mount agent-registry/]}
     warnings:
@@ -231,12 +237,17 @@ SPEC: dict[str, dict[str, t.Any]] = {
 
 
 def inspect(module: AnsibleModule) -> dict[str, t.Any]:
-    """Return what the action plugin must know about this host. It then runs the drill itself, because module arguments go into a file."""
+    """Return what the action plugin must know about this host.
+
+    It then runs the drill itself, because module arguments go into a file.
+    """
     server = location.locate(module)
     path = program.executable(server)
     kind, version = program.product(module, path)
     home = os.path.dirname(os.path.dirname(path))
-    python = Python.find(module, module.params["python"], home) if kind == HOLDFAST and module.params["package"] else None
+    python = (
+        Python.find(module, module.params["python"], home) if kind == HOLDFAST and module.params["package"] else None
+    )
     return {
         "program": path,
         "unit": server.unit,
@@ -248,7 +259,9 @@ def inspect(module: AnsibleModule) -> dict[str, t.Any]:
         "interpreter": sys.executable,
         "python": os.path.realpath(python.path) if python else "",
         "target": python.target if python else "",
-        "places": program.places(module, path, os.path.realpath(sys.executable), *([os.path.realpath(python.path)] if python else [])),
+        "places": program.places(
+            module, path, os.path.realpath(sys.executable), *([os.path.realpath(python.path)] if python else [])
+        ),
         "missing": [name for name in ("bwrap", "rclone") if not module.get_bin_path(name)],
     }
 

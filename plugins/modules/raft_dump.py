@@ -11,13 +11,15 @@ module: raft_dump
 short_description: Save or restore the tables of a cluster whose data is in PostgreSQL
 version_added: 0.1.0
 description:
-  - Use this module for clusters with C(ha_storage). Their data is not in Raft, so M(holdfast.raft.raft_snapshot) cannot save it.
-  - Saves the data table and its fence table to a file with C(pg_dump), or restores such a file. Every file is verified in full first.
-  - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same entries is left
-    unchanged. Overwriting a dump of another cluster requires O(force).
-  - A restore first verifies the unseal keys against the file and the current database. It then seals every reachable server and backs up
-    the database. It replaces both tables in one transaction, which also stops the previously active server from writing. Finally, it
-    unseals the servers. An interrupted restore can be run again.
+  - Use this module for clusters with C(ha_storage). Their data is not in Raft, so M(holdfast.raft.raft_snapshot) cannot
+    save it.
+  - Saves the data table and its fence table to a file with C(pg_dump), or restores such a file. Every file is verified
+    in full first.
+  - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same entries
+    is left unchanged. Overwriting a dump of another cluster requires O(force).
+  - A restore first verifies the unseal keys against the file and the current database. It then seals every reachable
+    server and backs up the database. It replaces both tables in one transaction, which also stops the previously active
+    server from writing. Finally, it unseals the servers. An interrupted restore can be run again.
   - The connection settings are passed to the PostgreSQL programs in environment variables, never as arguments.
 author:
   - The holdfast developers (@holdfast)
@@ -34,7 +36,8 @@ extends_documentation_fragment:
 attributes:
   check_mode:
     support: partial
-    details: Saving and restoring always report a change. The file, the unseal keys, the token and the database connection are checked.
+    details: Saving and restoring always report a change. The file, the unseal keys, the token and the database
+      connection are checked.
   diff_mode:
     support: full
   idempotent:
@@ -53,37 +56,41 @@ options:
   state:
     description:
       - V(saved) writes the file, and V(restored) restores it. V(absent) permanently drops both tables.
-      - If the tables hold a cluster's data, V(absent) needs that cluster's unseal keys, unless the cluster uses auto-unseal.
+      - If the tables hold a cluster's data, V(absent) needs that cluster's unseal keys, unless the cluster uses
+        auto-unseal.
     type: str
     choices: [saved, restored, absent]
     default: saved
   connection_url:
     description:
-      - The database connection string, as in the servers' configuration. Files that it refers to, such as C(sslrootcert), must exist on
-        the host where the module runs.
+      - The database connection string, as in the servers' configuration. Files that it refers to, such as
+        C(sslrootcert), must exist on the host where the module runs.
       - Defaults to libpq's environment variables, such as E(PGHOST) and E(PGPASSFILE).
     type: str
   table:
-    description: The servers' data table, optionally as C(schema.table). The table of the same name with the suffix C(_fence) is included.
+    description: The servers' data table, optionally as C(schema.table). The table of the same name with the suffix
+      C(_fence) is included.
     type: str
     default: openbao_kv_store
   force:
     description:
       - With O(state=saved), overwrite the file even if it is a dump of another cluster.
-      - With O(state=restored), restore a dump even if it does not contain this task's token. That token then cannot undo the restore.
+      - With O(state=restored), restore a dump even if it does not contain this task's token. That token then cannot
+        undo the restore.
     type: bool
     default: false
   backup_dir:
-    description: With O(state=restored), the directory for the backup of the current data (a new file, mode 0600). Defaults to the
-      directory of O(path).
+    description: With O(state=restored), the directory for the backup of the current data (a new file, mode 0600).
+      Defaults to the directory of O(path).
     type: path
   allow_ephemeral:
-    description: Allow saving a dump to a path that is not mounted into the AWX execution environment. The dump is lost when the job ends.
+    description: Allow saving a dump to a path that is not mounted into the AWX execution environment. The dump is lost
+      when the job ends.
     type: bool
     default: false
   wait_timeout:
-    description: The maximum total time, in seconds, to seal the servers, restore the data, unseal them and wait until they serve
-      requests.
+    description: The maximum total time, in seconds, to seal the servers, restore the data, unseal them and wait until
+      they serve requests.
     type: int
     default: 300
 seealso:
@@ -154,7 +161,13 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, KeyStoreError, RaftError, Refused, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ArchiveError,
+    KeyStoreError,
+    RaftError,
+    Refused,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.pg_restore import Restore
@@ -208,8 +221,8 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
             api_token.check_survives_restore(leader, params["path"], int(os.path.getmtime(params["path"])))
     for url in job.silent:
         module.warn(
-            f"{url} does not respond, so it was not sealed; after the restore, the database rejects its writes unless it is elected "
-            "leader again"
+            f"{url} does not respond, so it was not sealed; after the restore, the database rejects its writes unless "
+            "it is elected leader again"
         )
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     _ephemeral.check(directory, params["allow_ephemeral"])
@@ -217,8 +230,8 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
     job.keep_present(directory, keep=False)
     if job.claimed and len(job.silent) == len(job.nodes):
         raise Unreachable(
-            f"no server responds ({job.nodes[0].error}), though the database holds the data of a cluster; nothing was changed. Start the "
-            "servers (playbook build), or name the right addresses and CA"
+            f"no server responds ({job.nodes[0].error}), though the database holds the data of a cluster; nothing was "
+            "changed. Start the servers (playbook build), or name the right addresses and CA"
         )
     if not module.check_mode:
         try:
@@ -241,7 +254,14 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
             module.warn(warning)
     diff = {"before": {"state": "that of the database"}, "after": as_dict(dump)}
     undone = {"undone_revocations": job.losses.revocations}
-    return {"changed": True, "diff": diff, "backup_file": job.backup_file, "unsealed": job.served, **undone, **as_dict(dump)}
+    return {
+        "changed": True,
+        "diff": diff,
+        "backup_file": job.backup_file,
+        "unsealed": job.served,
+        **undone,
+        **as_dict(dump),
+    }
 
 
 def prove_ownership(module: AnsibleModule, database: Database) -> None:
@@ -253,9 +273,10 @@ def prove_ownership(module: AnsibleModule, database: Database) -> None:
         present.prove(_module.shares_of(module))
     except (KeyStoreError, Refused):
         raise Refused(
-            f"the unseal keys given do not open the data in the table {database.table}, which may belong to another cluster; nothing "
-            "was removed. Check connection_url and table, and give the unseal keys of the cluster that you want to remove (shares_file). "
-            f"If they are lost, remove {database.table} and {database.table}_fence with DROP TABLE"
+            f"the unseal keys given do not open the data in the table {database.table}, which may belong to another "
+            "cluster; nothing was removed. Check connection_url and table, and give the unseal keys of the cluster "
+            f"that you want to remove (shares_file). If they are lost, remove {database.table} and "
+            f"{database.table}_fence with DROP TABLE"
         ) from None
 
 

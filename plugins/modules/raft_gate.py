@@ -11,15 +11,17 @@ module: raft_gate
 short_description: Wait until a server may be restarted, or is back in service
 version_added: 0.1.0
 description:
-  - Before a restart (O(state=dispensable)), waits until the cluster keeps its quorum without the server. A majority of the voters, not
-    counting this server, must be reachable at their API addresses, unsealed, and healthy according to autopilot. In a cluster of one or
-    two voters, this applies to all other voters.
-  - After a restart (O(state=serving)), waits until the server is reachable, unsealed and healthy, and receives replication at its
-    configured cluster address.
-  - In both cases, the module writes a log entry and requires every reachable voter to have it. This is needed because autopilot reports a
-    server as healthy if it can reach the leader, even if the leader cannot reach it. The entry deletes a nonexistent value from the
-    token's own C(cubbyhole), which the C(default) policy allows. Check mode writes nothing and uses the latest existing entry.
-  - The server is identified by its API address in O(members), or else by O(node_id). The task fails if it is not a member.
+  - Before a restart (O(state=dispensable)), waits until the cluster keeps its quorum without the server. A majority of
+    the voters, not counting this server, must be reachable at their API addresses, unsealed, and healthy according to
+    autopilot. In a cluster of one or two voters, this applies to all other voters.
+  - After a restart (O(state=serving)), waits until the server is reachable, unsealed and healthy, and receives
+    replication at its configured cluster address.
+  - In both cases, the module writes a log entry and requires every reachable voter to have it. This is needed because
+    autopilot reports a server as healthy if it can reach the leader, even if the leader cannot reach it. The entry
+    deletes a nonexistent value from the token's own C(cubbyhole), which the C(default) policy allows. Check mode writes
+    nothing and uses the latest existing entry.
+  - The server is identified by its API address in O(members), or else by O(node_id). The task fails if it is not a
+    member.
   - Fails if the wait times out or the membership cannot be read. An unknown state is never treated as safe.
   - Changes nothing.
 author:
@@ -37,8 +39,8 @@ options:
     type: str
     required: true
   members:
-    description: The API address of each server in the inventory, by node ID. Other members are contacted at the address that the leader
-      reports.
+    description: The API address of each server in the inventory, by node ID. Other members are contacted at the address
+      that the leader reports.
     type: dict
     required: true
   state:
@@ -97,8 +99,8 @@ leader:
   type: str
   sample: n1
 way_back:
-  description: Whether the server can be rolled back to its current version after the restart. False for OpenBao and Vault if the leader
-    runs a newer version, or will as soon as this server stops.
+  description: Whether the server can be rolled back to its current version after the restart. False for OpenBao and
+    Vault if the leader runs a newer version, or will as soon as this server stops.
   returned: success
   type: bool
   sample: true
@@ -126,7 +128,9 @@ def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
 
 def gate(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    cluster = Cluster(params["url"], _module.settings_of(module, needs_token=False, given=map(str, params["members"].values())))
+    cluster = Cluster(
+        params["url"], _module.settings_of(module, needs_token=False, given=map(str, params["members"].values()))
+    )
     waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
     write = not module.check_mode
     waiting = _waiting_servers(module, cluster)
@@ -136,14 +140,18 @@ def gate(module: AnsibleModule) -> dict[str, object]:
         observed = wait_until_dispensable(cluster, params["members"], params["node_id"], waiter, write)
     else:
         address = params["cluster_addr"] or ""
-        observed = wait_until_back(cluster, params["members"], params["node_id"], address, params["leave_sealed"], waiter, write)
+        observed = wait_until_back(
+            cluster, params["members"], params["node_id"], address, params["leave_sealed"], waiter, write
+        )
     leader = observed.view.leader if observed.view else None
     return {
         "changed": False,
         **_forecast.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting),
         "serving": dict(observed.serving),
         "leader": leader.node_id if leader else "",
-        "way_back": observed.way_back(name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))),
+        "way_back": observed.way_back(
+            name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))
+        ),
     }
 
 

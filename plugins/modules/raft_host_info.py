@@ -11,10 +11,10 @@ module: raft_host_info
 short_description: Read the facts about a server that only its host knows
 version_added: 0.3.0
 description:
-  - Returns the free disk space, open files, certificate and recent log of a holdfast, OpenBao or Vault server, and changes nothing. The
-    playbook C(status) uses it to find the cause of a fault.
-  - It runs on the server's host, usually with C(become). If the host cannot be reached or inspected, the task succeeds and returns only
-    RV(error).
+  - Returns the free disk space, open files, certificate and recent log of a holdfast, OpenBao or Vault server, and
+    changes nothing. The playbook C(status) uses it to find the cause of a fault.
+  - It runs on the server's host, usually with C(become). If the host cannot be reached or inspected, the task succeeds
+    and returns only RV(error).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -90,7 +90,8 @@ log:
   elements: str
   sample: ["vault.service: Failed with result 'oom-kill'."]
 errors:
-  description: Up to two errors from the last 15 minutes of the server's log. The one that best explains a failure comes first.
+  description: Up to two errors from the last 15 minutes of the server's log. The one that best explains a failure comes
+    first.
   returned: unless there is an RV(error)
   type: list
   elements: str
@@ -115,7 +116,10 @@ LOG_LINES = 50
 
 
 def has_data(directory: str) -> bool | None:
-    """Return whether a data directory holds a cluster's data, or None if that cannot be seen. A missing directory holds none."""
+    """Return whether a data directory holds a cluster's data, or None if that cannot be seen.
+
+    A missing directory holds none.
+    """
     try:
         return facts.has_state(directory) if os.listdir(directory) else False
     except FileNotFoundError:

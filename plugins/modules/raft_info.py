@@ -12,13 +12,14 @@ short_description: Read the state of a Raft cluster and of its servers
 version_added: 0.1.0
 description:
   - Returns the health, seal status, leader, membership and autopilot state of one or more API addresses.
-  - Diagnoses the cluster. Each finding names a cause and its remedy. The playbook C(status) applies the same rules, and finds more because
-    it also knows the inventory and the hosts.
+  - Diagnoses the cluster. Each finding names a cause and its remedy. The playbook C(status) applies the same rules, and
+    finds more because it also knows the inventory and the hosts.
   - A missing token is not an error. The state of each address can be read without one.
   - The membership and the autopilot state need a token that may read C(sys/storage/raft/configuration) and
-    C(sys/storage/raft/autopilot/state). They are read from the leader, or through a standby if the leader's API address is unusable, for
-    example because its certificate has expired.
-  - A periodic token is renewed once half of its period has passed, so regular use keeps it from expiring. Nothing else is changed.
+    C(sys/storage/raft/autopilot/state). They are read from the leader, or through a standby if the leader's API address
+    is unusable, for example because its certificate has expired.
+  - A periodic token is renewed once half of its period has passed, so regular use keeps it from expiring. Nothing else
+    is changed.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -33,14 +34,15 @@ options:
   probe:
     description:
       - Whether to run the extra checks for RV(findings). They read each listener's certificate, connect to the API
-        addresses that the members advertise, and wait up to 5 seconds for a member that lacks the leader's latest log entry.
+        addresses that the members advertise, and wait up to 5 seconds for a member that lacks the leader's latest log
+        entry.
     type: bool
     default: true
     version_added: 0.3.0
   read_metrics:
     description:
-      - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent elections, and
-        C(holdfast/snapshot) for the state of the scheduled snapshots.
+      - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent
+        elections, and C(holdfast/snapshot) for the state of the scheduled snapshots.
       - It also decides whether C(sys/mounts) is read, to check the CAs and CRLs of PKI mounts.
     type: bool
     default: true
@@ -134,7 +136,8 @@ leader:
   type: str
   sample: https://10.0.0.1:8200
 members:
-  description: The servers in the leader's Raft configuration. Empty if there is no leader or the token may not read the configuration.
+  description: The servers in the leader's Raft configuration. Empty if there is no leader or the token may not read the
+    configuration.
   returned: success
   type: list
   elements: dict
@@ -153,14 +156,14 @@ membership_error:
   type: str
   sample: ""
 token_known:
-  description: V(false) if the cluster denies access to the membership and does not recognise the token, for example one from another
-    cluster.
+  description: V(false) if the cluster denies access to the membership and does not recognise the token, for example one
+    from another cluster.
   returned: success
   type: bool
   sample: true
 failure_tolerance:
-  description: The number of additional voters that can fail without quorum loss, according to autopilot, or -1 if unknown. Sealed servers
-    do not count as possible leaders.
+  description: The number of additional voters that can fail without quorum loss, according to autopilot, or -1 if
+    unknown. Sealed servers do not count as possible leaders.
   returned: success
   type: int
   sample: 1
@@ -180,7 +183,8 @@ findings:
       type: str
       sample: problem
     server:
-      description: The server's node ID or, if that is unknown, its API address. Empty if the fault concerns the whole cluster.
+      description: The server's node ID or, if that is unknown, its API address. Empty if the fault concerns the whole
+        cluster.
       type: str
       sample: n3
     cause:
@@ -192,7 +196,8 @@ findings:
       type: str
       sample: Unseal it
     commands:
-      description: The commands that repair it, if there are any. Words in capitals stand for values that the module cannot know.
+      description: The commands that repair it, if there are any. Words in capitals stand for values that the module
+        cannot know.
       type: list
       elements: str
       sample: [ansible-playbook -i INVENTORY holdfast.raft.unseal]
@@ -204,7 +209,8 @@ not_checked:
   sample: []
   version_added: 0.3.0
 stored_keys:
-  description: The result of M(holdfast.raft.raft_keys_info) for the given keys. Unlike that module, this one never begins a rekey.
+  description: The result of M(holdfast.raft.raft_keys_info) for the given keys. Unlike that module, this one never
+    begins a rekey.
   returned: if keys were given and the membership can be read
   type: dict
   sample: {shares: {status: proven, reason: ""}, seal_type: shamir}
@@ -250,7 +256,9 @@ def info(module: AnsibleModule) -> dict[str, object]:
     place = module.params["token_file"] or (module.params["token_command"] or [""])[0]
     hint = f"; there is no token in {place}" if place and not settings.token else _module.token_source(module)
     options = {name: module.params[name] for name in ("probe", "read_metrics")}
-    result = raft_info.read(module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0)
+    result = raft_info.read(
+        module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0
+    )
     if result["members"] and any(module.params[name] for name in stored_keys.options()):
         try:
             result["stored_keys"] = stored_keys.verify(

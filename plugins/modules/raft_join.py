@@ -12,12 +12,14 @@ short_description: Join a server to a Raft cluster
 version_added: 0.1.0
 description:
   - Joins the server at O(url) to the cluster at O(leader_api_addr), and waits until it is a member.
-  - With a Shamir seal, a join has two phases, the join request and the unseal. With O(shares_file), O(shares) or O(shares_command), this
-    task does both.
-  - The module detects changes by comparing the server's state and the membership before and after, because the response of
-    C(sys/storage/raft/join) does not show them.
-  - The task fails for a server that belongs to another cluster or was removed from this one. The error says which data to wipe.
-  - If an interrupted join left a learner with this node ID that never came up, the learner is removed before the server joins again.
+  - With a Shamir seal, a join has two phases, the join request and the unseal. With O(shares_file), O(shares) or
+    O(shares_command), this task does both.
+  - The module detects changes by comparing the server's state and the membership before and after, because the response
+    of C(sys/storage/raft/join) does not show them.
+  - The task fails for a server that belongs to another cluster or was removed from this one. The error says which data
+    to wipe.
+  - If an interrupted join left a learner with this node ID that never came up, the learner is removed before the server
+    joins again.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -46,26 +48,29 @@ options:
     required: true
   cluster_url:
     description:
-      - API addresses of cluster members, as reachable from the host where the module runs. The membership is read from them, which needs
-        a token.
+      - API addresses of cluster members, as reachable from the host where the module runs. The membership is read from
+        them, which needs a token.
       - Defaults to O(leader_api_addr).
     type: list
     elements: str
   leader_api_addr:
     description:
       - The API address of any cluster member, as reachable from the joining server.
-      - A server with C(ha_storage) is unsealed first and finds the leader through its storage. This address is not sent to such a server,
-        and O(auto_join) must not be set.
+      - A server with C(ha_storage) is unsealed first and finds the leader through its storage. This address is not sent
+        to such a server, and O(auto_join) must not be set.
     type: str
   auto_join:
     description:
-      - A discovery expression in go-discover syntax, such as C(provider=aws region=eu-central-1 tag_key=cluster tag_value=vault). Put a
-        value in double quotes if it contains a space, an equals sign, a quote or a backslash.
-      - If O(leader_api_addr) is also set, the server tries that address and the discovered ones in parallel. Only holdfast supports this.
-        The module rejects the combination for OpenBao and Vault, whose own error does not explain the cause.
-      - Discovery runs on the joining server, so it needs the provider's dependencies (C(holdfast_extras) in the playbooks).
-      - The values of secret keys, such as C(secret_access_key), C(session_token) and C(password), are masked in the module's results and
-        logs. Keep them in a variable that is never displayed or, better, in the server's environment.
+      - A discovery expression in go-discover syntax, such as C(provider=aws region=eu-central-1 tag_key=cluster
+        tag_value=vault). Put a value in double quotes if it contains a space, an equals sign, a quote or a backslash.
+      - If O(leader_api_addr) is also set, the server tries that address and the discovered ones in parallel. Only
+        holdfast supports this. The module rejects the combination for OpenBao and Vault, whose own error does not
+        explain the cause.
+      - Discovery runs on the joining server, so it needs the provider's dependencies (C(holdfast_extras) in the
+        playbooks).
+      - The values of secret keys, such as C(secret_access_key), C(session_token) and C(password), are masked in the
+        module's results and logs. Keep them in a variable that is never displayed or, better, in the server's
+        environment.
     type: str
   auto_join_scheme:
     description: The scheme of discovered addresses.
@@ -93,21 +98,22 @@ options:
     description: Like O(leader_client_key), but as a file on the host where the module runs.
     type: path
   leader_tls_servername:
-    description: The name to verify the leader's certificate against. OpenBao uses it only if a certificate or a CA is also given.
+    description: The name to verify the leader's certificate against. OpenBao uses it only if a certificate or a CA is
+      also given.
     type: str
   retry:
     description:
       - Make the server retry in the background until it finds a cluster.
-      - The module waits for the join. If O(wait_timeout) expires first, the error gives the number of attempts, the class of problem for
-        each address, and where to find the details. The server keeps retrying.
+      - The module waits for the join. If O(wait_timeout) expires first, the error gives the number of attempts, the
+        class of problem for each address, and where to find the details. The server keeps retrying.
       - With O(wait=false), the module returns immediately, with the same information in RV(join_status).
     type: bool
     default: false
   log_command:
     description:
       - The command that shows the joining server's log on its host. It is only quoted in messages, and never run.
-      - For a node installed by the role P(holdfast.raft.holdfast_node#role), it is C(journalctl -u holdfast) under systemd. Without
-        systemd, the log is C(holdfast.log) under C(holdfast_node_log_dir).
+      - For a node installed by the role P(holdfast.raft.holdfast_node#role), it is C(journalctl -u holdfast) under
+        systemd. Without systemd, the log is C(holdfast.log) under C(holdfast_node_log_dir).
     type: str
   non_voter:
     description:
@@ -117,16 +123,17 @@ options:
     default: false
   wait_for:
     description:
-      - The state to wait for, if the unseal keys and the token allow it. V(role) waits until the server is a voter, or a non-voter with
-        O(non_voter=true).
+      - The state to wait for, if the unseal keys and the token allow it. V(role) waits until the server is a voter, or
+        a non-voter with O(non_voter=true).
       - V(member) waits only until the leader lists the server. Several servers can then become voters concurrently, and
         M(holdfast.raft.raft_peer) can wait for all of them.
     type: str
     choices: [member, role]
     default: role
   replace:
-    description: Allow an empty server to take the place of a voter with the same node ID, for example after its disk was wiped or
-      replaced. The old member is removed first, if that is safe. Without this option, the task fails for such a server.
+    description: Allow an empty server to take the place of a voter with the same node ID, for example after its disk
+      was wiped or replaced. The old member is removed first, if that is safe. Without this option, the task fails for
+      such a server.
     type: bool
     default: false
 seealso:
@@ -207,8 +214,8 @@ EXAMPLES = r"""
 
 RETURN = r"""
 state:
-  description: The server's state after the task. C(role) is C(voter), C(learner), C(non_voter), C(absent) or C(unknown). It is C(unknown)
-    without a token, and with O(wait=false) during a new member's first seconds.
+  description: The server's state after the task. C(role) is C(voter), C(learner), C(non_voter), C(absent) or
+    C(unknown). It is C(unknown) without a token, and with O(wait=false) during a new member's first seconds.
   returned: success
   type: dict
   sample: {initialized: true, sealed: false, role: voter}
@@ -220,8 +227,8 @@ state:
       sample: true
 join_status:
   description:
-    - The server's report of its join attempts. C(class) is C(no_answer), C(sealed) (also used for a cluster without a leader),
-      C(mismatch) (a different seal type or cluster) or C(refused).
+    - The server's report of its join attempts. C(class) is C(no_answer), C(sealed) (also used for a cluster without a
+      leader), C(mismatch) (a different seal type or cluster) or C(refused).
     - Also returned if O(wait_timeout) expires with O(retry=true).
   returned: with O(retry=true) and O(wait=false), when the server is holdfast
   type: dict
@@ -245,7 +252,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join impo
 
 
 class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
-    """An AnsibleModule that masks the secrets in `auto_join` before validation errors, the invocation or the log can reveal them."""
+    """An AnsibleModule that masks the secrets in `auto_join` before validation errors, the invocation or the log can
+    reveal them.
+    """
 
     def _load_params(self) -> None:
         super()._load_params()

@@ -11,10 +11,13 @@ module: raft_keys_info
 short_description: Check that stored keys belong to a running cluster
 version_added: 0.3.0
 description:
-  - Verifies unseal keys or recovery keys, and a static seal key, against the cluster. No server is sealed, and no key changes.
-  - The keys are tested on the first records of a snapshot. This needs a token that may read C(sys/storage/raft/snapshot).
-  - Recovery keys without a static seal key, and the keys of a cluster whose data is not in Raft, are tested with a rekey attempt that is
-    cancelled before it takes effect. This needs the policy C(holdfast-rekey), and is skipped in check mode.
+  - Verifies unseal keys or recovery keys, and a static seal key, against the cluster. No server is sealed, and no key
+    changes.
+  - The keys are tested on the first records of a snapshot. This needs a token that may read
+    C(sys/storage/raft/snapshot).
+  - Recovery keys without a static seal key, and the keys of a cluster whose data is not in Raft, are tested with a
+    rekey attempt that is cancelled before it takes effect. This needs the policy C(holdfast-rekey), and is skipped in
+    check mode.
   - Wrong or missing keys are reported in the result, and do not fail the task.
 author:
   - The holdfast developers (@holdfast)
@@ -72,7 +75,8 @@ seal_type:
   type: str
   sample: shamir
 seal_key_id:
-  description: The ID of the seal key that protects the root key. Empty with unseal keys, and when no snapshot can be read.
+  description: The ID of the seal key that protects the root key. Empty with unseal keys, and when no snapshot can be
+    read.
   returned: success
   type: str
   sample: f309a82d
@@ -87,7 +91,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._checks import store
 
 def run(module: AnsibleModule) -> dict[str, object]:
     may_begin_rekey = not module.check_mode
-    routine = may_begin_rekey and not module.params["seal_key_file"]  # A rekey attempt then proves all that a snapshot would.
+    # A rekey attempt then proves all that a snapshot would.
+    routine = may_begin_rekey and not module.params["seal_key_file"]
     return {"changed": False, **stored_keys.verify(module, _module.cluster_of(module).leader, may_begin_rekey, routine)}
 
 

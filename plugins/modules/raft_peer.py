@@ -11,12 +11,13 @@ module: raft_peer
 short_description: Remove, promote or demote members of a Raft cluster
 version_added: 0.1.0
 description:
-  - Removes servers, promotes non-voters to voters, or demotes voters to non-voters. It takes one safe step at a time, and rereads the
-    membership after each step.
-  - Dead servers are removed first, then live non-voters, then live voters. The leader is removed last, after a leadership transfer.
+  - Removes servers, promotes non-voters to voters, or demotes voters to non-voters. It takes one safe step at a time,
+    and rereads the membership after each step.
+  - Dead servers are removed first, then live non-voters, then live voters. The leader is removed last, after a
+    leadership transfer.
   - The module takes no step after which the healthy voters would not form a quorum. It never removes the last voter.
-  - The servers' processes and data are not touched. A removed server must be wiped before it can join again. A removed OpenBao server
-    keeps serving reads from its old data until you stop it or seal it with M(holdfast.raft.raft_seal).
+  - The servers' processes and data are not touched. A removed server must be wiped before it can join again. A removed
+    OpenBao server keeps serving reads from its old data until you stop it or seal it with M(holdfast.raft.raft_seal).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -29,7 +30,8 @@ extends_documentation_fragment:
 options:
   node_ids:
     description:
-      - The servers, by node_id. With O(state=absent), a server that is not a member is ignored, and an empty list changes nothing.
+      - The servers, by node_id. With O(state=absent), a server that is not a member is ignored, and an empty list
+        changes nothing.
     type: list
     elements: str
     required: true
@@ -43,23 +45,25 @@ options:
     default: present
   role:
     description:
-      - The role of the servers with O(state=present). The module waits for a learner that autopilot is going to promote.
+      - The role of the servers with O(state=present). The module waits for a learner that autopilot is going to
+        promote.
       - V(non_voter) and the promotion of a permanent non-voter need OpenBao 2.2 or holdfast.
     type: str
     choices: [voter, non_voter]
     default: voter
   dr_operation_token:
     description:
-      - With O(state=absent), a token to send with each removal. Vault Enterprise requires it on a disaster recovery secondary. O(token)
-        is still needed.
-      - holdfast has no such secondaries. It removes the server and returns a warning, which this module shows. OpenBao ignores the
-        option.
+      - With O(state=absent), a token to send with each removal. Vault Enterprise requires it on a disaster recovery
+        secondary. O(token) is still needed.
+      - holdfast has no such secondaries. It removes the server and returns a warning, which this module shows. OpenBao
+        ignores the option.
     type: str
   force:
     description:
-      - Allow steps after which the healthy voters do not form a quorum. Use this only if the dead servers will never return.
-      - The cluster must still have a leader. After quorum loss there is none, and no member can be removed. In that case, run the
-        playbook C(holdfast.raft.recover_quorum), which keeps the data of a surviving server.
+      - Allow steps after which the healthy voters do not form a quorum. Use this only if the dead servers will never
+        return.
+      - The cluster must still have a leader. After quorum loss there is none, and no member can be removed. In that
+        case, run the playbook C(holdfast.raft.recover_quorum), which keeps the data of a surviving server.
     type: bool
     default: false
 seealso:
@@ -160,7 +164,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
     for warning in outcome.warnings:
         _module.warn(module, warning)
     if outcome.steps and len(outcome.after.voters) % 2 == 0:
-        module.warn(f"{len(outcome.after.voters)} voters tolerate no more failures than {len(outcome.after.voters) - 1} voters")
+        module.warn(
+            f"{len(outcome.after.voters)} voters tolerate no more failures than {len(outcome.after.voters) - 1} voters"
+        )
     leader = outcome.after.leader
     return {
         **_module.changes(outcome.before.summary(), outcome.after.summary()),

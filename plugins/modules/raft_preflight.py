@@ -12,9 +12,11 @@ short_description: Internal. Check that a build can complete before it changes a
 version_added: 0.1.0
 description:
   - Internal. This is a step of the playbooks that build a cluster or restart its servers.
-  - Fails if this controller could not complete a build that changes the servers in O(hosts). The module itself changes nothing.
+  - Fails if this controller could not complete a build that changes the servers in O(hosts). The module itself changes
+    nothing.
   - Restarting, unsealing or joining a host needs the unseal keys and a token that may read the membership.
-  - A restart needs enough other voters to keep the quorum, once all servers in the run are started, unsealed and joined.
+  - A restart needs enough other voters to keep the quorum, once all servers in the run are started, unsealed and
+    joined.
   - A cluster keeps its existing CA. A CA is created only for a cluster that has none.
   - Servers that this collection does not manage, such as an existing OpenBao or Vault, are left alone.
 author:
@@ -65,7 +67,8 @@ options:
         type: bool
         default: false
       new_defaults:
-        description: Its restart would apply only new defaults of the collection. It stays pending if the run cannot unseal the server.
+        description: Its restart would apply only new defaults of the collection. It stays pending if the run cannot
+          unseal the server.
         type: bool
         default: false
         version_added: 0.4.0
@@ -96,27 +99,29 @@ options:
         description: The certificate's private key file, if it is not in O(certificate_dir).
         type: path
   restart:
-    description: Whether the run restarts servers that have an outdated configuration or version. If not, their restarts stay pending, and
-      the requirements for a restart are not checked.
+    description: Whether the run restarts servers that have an outdated configuration or version. If not, their restarts
+      stay pending, and the requirements for a restart are not checked.
     type: bool
     default: true
   installs:
     description:
-      - Whether the run installs servers. If so, the task fails when a product other than O(servers) responds at an address in O(hosts).
-        This probe sends no token and accepts any certificate.
+      - Whether the run installs servers. If so, the task fails when a product other than O(servers) responds at an
+        address in O(hosts). This probe sends no token and accepts any certificate.
       - If not, each host is matched to a member by its address, regardless of O(hosts[].node_id).
     type: bool
     default: true
     version_added: 0.2.0
   servers:
-    description: The product that each host gets, as returned in RV(holdfast.raft.holdfast_node#module:server). Defaults to holdfast. The
-      task fails if the products differ, or if a version is older than that of the OpenBao or Vault leader.
+    description: The product that each host gets, as returned in RV(holdfast.raft.holdfast_node#module:server). Defaults
+      to holdfast. The task fails if the products differ, or if a version is older than that of the OpenBao or Vault
+      leader.
     type: list
     elements: str
     default: []
     version_added: 0.2.0
   recovery:
-    description: Set this if the run recovers from quorum loss. It then needs the keys and a token in any case, but no leader.
+    description: Set this if the run recovers from quorum loss. It then needs the keys and a token in any case, but no
+      leader.
     type: bool
     default: false
     version_added: 0.3.0
@@ -149,16 +154,16 @@ options:
     type: bool
     default: false
   certificate_dir:
-    description: The directory with the certificates that the run installs on the hosts (C(HOST.pem), C(HOST.key)). They must exist unless
-      O(pki) creates them, and must not be older than the certificates they replace.
+    description: The directory with the certificates that the run installs on the hosts (C(HOST.pem), C(HOST.key)). They
+      must exist unless O(pki) creates them, and must not be older than the certificates they replace.
     type: path
   older_certificates:
     description: Allow replacing a host's certificate with an older one.
     type: bool
     default: false
   pki:
-    description: The options that the run passes to M(holdfast.raft.holdfast_pki). They are used to check whether a certificate needs to
-      be issued.
+    description: The options that the run passes to M(holdfast.raft.holdfast_pki). They are used to check whether a
+      certificate needs to be issued.
     type: dict
   leave_sealed:
     description: Servers are restarted but not unsealed; they are unsealed by other means.
@@ -173,31 +178,33 @@ options:
     type: int
     default: 3
   pgp_key_files:
-    description: Files with the public PGP keys that would encrypt the unseal keys. One unseal key is generated for each file.
+    description: Files with the public PGP keys that would encrypt the unseal keys. One unseal key is generated for each
+      file.
     type: list
     elements: path
   share_dir:
     description: The directory that would receive each encrypted unseal key as a separate file.
     type: path
   allow_ephemeral:
-    description: Allow writing O(shares_file) and O(share_dir) to a path that is not known to be mounted into the AWX execution
-      environment.
+    description: Allow writing O(shares_file) and O(share_dir) to a path that is not known to be mounted into the AWX
+      execution environment.
     type: bool
     default: false
   ha_storage:
-    description: Set this if the data is in a database. The database may be initialised even if no server is, so O(shares_file) may
-      already contain keys when a new cluster is built.
+    description: Set this if the data is in a database. The database may be initialised even if no server is, so
+      O(shares_file) may already contain keys when a new cluster is built.
     type: bool
     default: false
   audit_devices:
     description:
       - The desired audit devices of OpenBao or Vault servers, in the format of M(holdfast.raft.audit_devices).
-      - The task fails if this would change a device that is already enabled, or declare one in OpenBao that was enabled through the API.
+      - The task fails if this would change a device that is already enabled, or declare one in OpenBao that was enabled
+        through the API.
     type: json
     version_added: 0.3.0
   audit:
-    description: Set this if the run configures audit devices. holdfast servers support them only after their upgrade is finished, so the
-      token must be allowed to read C(sys/storage/raft/upgrade) if a server is changed.
+    description: Set this if the run configures audit devices. holdfast servers support them only after their upgrade is
+      finished, so the token must be allowed to read C(sys/storage/raft/upgrade) if a server is changed.
     type: bool
     default: false
     version_added: 0.2.0
@@ -226,7 +233,8 @@ initialized:
   type: bool
   sample: true
 settled:
-  description: Whether all servers in the run are unsealed members with the right roles, so that no API changes are needed.
+  description: Whether all servers in the run are unsealed members with the right roles, so that no API changes are
+    needed.
   returned: success
   type: bool
   sample: false
@@ -272,18 +280,21 @@ joining:
   elements: str
   sample: []
 called:
-  description: The node ID by which the cluster knows each host. Empty with O(installs=true), where the IDs must match the inventory.
+  description: The node ID by which the cluster knows each host. Empty with O(installs=true), where the IDs must match
+    the inventory.
   returned: success
   type: dict
   sample: {vault1: sec-1}
 fresh:
-  description: The hosts that have an outdated configuration or version but no data yet. They can be restarted immediately.
+  description: The hosts that have an outdated configuration or version but no data yet. They can be restarted
+    immediately.
   returned: success
   type: list
   elements: str
   sample: []
 shares:
-  description: Whether the unseal keys can be read on this controller. If they are needed and cannot be read, the task fails instead.
+  description: Whether the unseal keys can be read on this controller. If they are needed and cannot be read, the task
+    fails instead.
   returned: success
   type: bool
   sample: true
@@ -294,7 +305,8 @@ automatic:
   sample: false
   version_added: 0.2.0
 stuck:
-  description: The hosts in RV(restarting) that auto-unseal has not unsealed. They serve no requests, and only a restart can unseal them.
+  description: The hosts in RV(restarting) that auto-unseal has not unsealed. They serve no requests, and only a restart
+    can unseal them.
   returned: success
   type: list
   elements: str
@@ -307,8 +319,8 @@ seal_type:
   sample: shamir
   version_added: 0.3.0
 token:
-  description: Whether a token is available and appears to be allowed to read the membership. If one is needed and missing, the task fails
-    instead.
+  description: Whether a token is available and appears to be allowed to read the membership. If one is needed and
+    missing, the task fails instead.
   returned: success
   type: bool
   sample: true
@@ -385,7 +397,9 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     if params["installs"]:
         kind = preflight_checks.kind_to_install(params["servers"], nodes.values())
         preflight_checks.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
-        stopped = [host.url for host in hosts if host.present and not host.running and host.host not in params["opening"]]
+        stopped = [
+            host.url for host in hosts if host.present and not host.running and host.host not in params["opening"]
+        ]
         preflight_checks.check_reachable(hosts, cut_off(stopped, settings), params["port_advice"])
     if params["ca_cert"] and not params["new_ca"]:
         own = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
@@ -420,10 +434,15 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
             )
         if not reason and observed.view is not None and work.threshold and work.needing_shares(leave_sealed):
             foreign = (
-                share_checks.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
+                share_checks.prove_keys(
+                    Cluster([host.url for host in hosts], settings).leader(), keys.shares
+                ).shares.status
+                == "wrong"
             )
             preflight_checks.check_shares(
-                work, leave_sealed, f"those in {_key_source(module)} do not open the cluster's root key" if foreign else ""
+                work,
+                leave_sealed,
+                f"those in {_key_source(module)} do not open the cluster's root key" if foreign else "",
             )
         audited = params["audit"] and preflight_checks.kind_to_install(params["servers"], ()) == HOLDFAST.name
         if audited and observed.view is not None and (work.restarting or work.joining or work.sealed or waiting):
@@ -448,9 +467,13 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "restarting": [host.host for host in preflight_checks.leader_last(work.restarting, observed)],
         "waiting": [host.host for host in preflight_checks.leader_last(waiting, observed)],
         "stuck": [
-            host.host for host in work.restarting if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
+            host.host
+            for host in work.restarting
+            if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
         ],
-        "failing_seal": [host.host for host in hosts if (node := nodes.get(host.url)) and node.seal_warning and not node.sealed],
+        "failing_seal": [
+            host.host for host in hosts if (node := nodes.get(host.url)) and node.seal_warning and not node.sealed
+        ],
         "unsealing": [host.host for host in work.sealed],
         "joining": [host.host for host in work.joining],
         "called": {} if params["installs"] else {host.host: host.node_id for host in hosts},
@@ -459,7 +482,11 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "seal_type": preflight_checks.seal_type(nodes.values()),
         "token": bool(settings.token and not problem),
         "fresh": [host.host for host in work.fresh],
-        "asked": [host.url for host in hosts if host.present and not preflight_checks.is_silent(host, nodes, (*work.restarting, *waiting))],
+        "asked": [
+            host.url
+            for host in hosts
+            if host.present and not preflight_checks.is_silent(host, nodes, (*work.restarting, *waiting))
+        ],
     }
 
 
@@ -469,9 +496,12 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
     for entry in hosts:
         if entry["seal"]["missing"]:
             raise Refused(
-                f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; {preflight_checks.UNCHANGED}"
+                f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; "
+                f"{preflight_checks.UNCHANGED}"
             )
-    changed = [entry["seal"]["wanted"] for entry in hosts if entry["seal"]["wanted"] not in (None, entry["seal"]["configured"])]
+    changed = [
+        entry["seal"]["wanted"] for entry in hosts if entry["seal"]["wanted"] not in (None, entry["seal"]["configured"])
+    ]
     configured = [entry["seal"]["configured"] for entry in hosts if entry["state"]]
     if not changed or not configured:
         return
@@ -483,17 +513,27 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
     for wanted in changed:
         if fault := blocks.fault(wanted, configured, protection, module.params["force_seal"]):
             raise Refused(f"{fault}. Nothing was changed")
-    if leader and leading and leading.product == HOLDFAST.name and any(blocks.enabled(wanted) != "shamir" for wanted in changed):
+    if (
+        leader
+        and leading
+        and leading.product == HOLDFAST.name
+        and any(blocks.enabled(wanted) != "shamir" for wanted in changed)
+    ):
         preflight_checks.check_auto_unseal(leader)
 
 
 def _check_audit_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObservation, changing: bool) -> None:
     """Refuse an audit device that conflicts with an enabled one, before a server starts with it."""
     params = module.params
-    wanted, product = _audit.devices_in(json.loads(params["audit_devices"])), KINDS[preflight_checks.kind_to_install(params["servers"], ())]
+    wanted, product = (
+        _audit.devices_in(json.loads(params["audit_devices"])),
+        KINDS[preflight_checks.kind_to_install(params["servers"], ())],
+    )
     if all(device.declare for device in wanted) and (product == HOLDFAST or not changing):
         return
-    blocks = {entry["node_id"]: entry["audit_blocks"] for entry in params["hosts"] if entry["state"] and entry["audit_blocks"]}
+    blocks = {
+        entry["node_id"]: entry["audit_blocks"] for entry in params["hosts"] if entry["state"] and entry["audit_blocks"]
+    }
     if observed.view is None or observed.view.leader is None:
         if product == OPENBAO and not params["force_seal"]:
             audit_checks.check_without_leader(blocks)
@@ -502,8 +542,8 @@ def _check_audit_devices(module: AnsibleModule, cluster: Cluster, observed: Clus
         enabled = cluster.leader().get("sys/audit").data
     except Forbidden:
         module.warn(
-            "the token may not read sys/audit, so holdfast_audit was not compared with the enabled devices. A changed device stops "
-            "OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
+            "the token may not read sys/audit, so holdfast_audit was not compared with the enabled devices. A changed "
+            "device stops OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
         )
         return
     for warning in audit_checks.compare(wanted, product, enabled, blocks, observed.view.leader.node_id):
@@ -524,12 +564,18 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
         raise Refused(f"{exc}; {preflight_checks.UNCHANGED}") from None
     if params["certificate_dir"]:
         # A run that installs nothing gives no certificate to a host that does not already have one from us.
-        present = [entry for entry in params["hosts"] if entry["present"] and (params["installs"] or entry["certificate"])]
-        ca_checks.check_there([_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options])
+        present = [
+            entry for entry in params["hosts"] if entry["present"] and (params["installs"] or entry["certificate"])
+        ]
+        ca_checks.check_there(
+            [_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options]
+        )
         if not params["new_ca"] and not params["older_certificates"]:
             remade = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
             new_keys = bool(options) and boolean(options.get("new_keys") or False)
-            ca_checks.check_newest(params["ca_cert"] or "", [_host_certificates(entry, params) for entry in present], remade, new_keys)
+            ca_checks.check_newest(
+                params["ca_cert"] or "", [_host_certificates(entry, params) for entry in present], remade, new_keys
+            )
     return bool(due)
 
 
@@ -542,11 +588,13 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
             pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
         held = shares_in(CommandKeyStore(params["shares_command"]).read()) if params["shares_command"] else []
     except RaftError as exc:
-        raise Refused(f"no server is initialised, and a new cluster cannot be initialised: {exc}; {preflight_checks.UNCHANGED}") from None
+        raise Refused(
+            f"no server is initialised, and a new cluster cannot be initialised: {exc}; {preflight_checks.UNCHANGED}"
+        ) from None
     if held and not params["ha_storage"]:
         raise Refused(
-            f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never overwritten. They "
-            f"may be another cluster's; {preflight_checks.UNCHANGED}"
+            f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never "
+            f"overwritten. They may be another cluster's; {preflight_checks.UNCHANGED}"
         )
     if params["shares_file"] and all(host.present for host in hosts):
         key_store = FileKeyStore(params["shares_file"], params["allow_ephemeral"])
@@ -558,7 +606,10 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
 
 
 def _observe_cluster(hosts: list[preflight_checks.Host], settings: Settings, patient: bool) -> ClusterObservation:
-    """Observe the cluster. With `patient`, wait for an election to finish and for autopilot to learn the voters' health."""
+    """Observe the cluster.
+
+    With `patient`, wait for an election to finish and for autopilot to learn the voters' health.
+    """
     cluster, seen = Cluster([host.url for host in hosts], settings), []
 
     def read() -> ClusterObservation:
@@ -576,13 +627,20 @@ def _observe_cluster(hosts: list[preflight_checks.Host], settings: Settings, pat
 
 def _host_certificates(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:
     directory = params["certificate_dir"]
-    here = {ending: os.path.join(directory, f"{entry['host']}.{ending}") if directory else "" for ending in ("pem", "key")}
+    here = {
+        ending: os.path.join(directory, f"{entry['host']}.{ending}") if directory else "" for ending in ("pem", "key")
+    }
     own, key = entry["tls_cert"] or here["pem"], entry["tls_key"] or here["key"]
-    return ca_checks.HostCertificates(**{name: entry[name] for name in ("host", "url", "ca", "certificate", "state")}, own=own, key=key)
+    return ca_checks.HostCertificates(
+        **{name: entry[name] for name in ("host", "url", "ca", "certificate", "state")}, own=own, key=key
+    )
 
 
 def _settings(module: AnsibleModule) -> tuple[Settings, str]:
-    """Return the connection settings and the error from reading the token, if any. Unauthenticated requests work either way."""
+    """Return the connection settings and the error from reading the token, if any.
+
+    Unauthenticated requests work either way.
+    """
     given = [entry["url"] for entry in module.params["hosts"]]
     try:
         return _module.settings_of(module, needs_token=False, given=given), ""
@@ -593,7 +651,10 @@ def _settings(module: AnsibleModule) -> tuple[Settings, str]:
 
 
 def _keys(module: AnsibleModule) -> Keys:
-    """Read the unseal keys from their file, command or option. This includes keys that an interrupted run left in `PATH.pending`."""
+    """Read the unseal keys from their file, command or option.
+
+    This includes keys that an interrupted run left in `PATH.pending`.
+    """
     path = module.params["shares_file"]
     try:
         if path and not os.path.lexists(path):
@@ -601,7 +662,9 @@ def _keys(module: AnsibleModule) -> Keys:
             content = key_store.read()
             shares, token = shares_in(content), token_in(content) if content else None
             _module.mask(module, [*shares, *([token] if token else [])])
-            return Keys(shares, "" if shares else f"{path} does not exist", token, key_store.interrupted() and not shares)
+            return Keys(
+                shares, "" if shares else f"{path} does not exist", token, key_store.interrupted() and not shares
+            )
         shares = _module.shares_of(module)
     except KeyStoreError as exc:
         return Keys([], str(exc))
@@ -618,7 +681,10 @@ def main() -> None:
         "host": {"type": "str", "required": True},
         "node_id": {"type": "str", "required": True},
         "url": {"type": "str", "required": True},
-        **{name: {"type": "bool", "default": False} for name in ("non_voter", "present", "running", "state", "restart", "new_defaults")},
+        **{
+            name: {"type": "bool", "default": False}
+            for name in ("non_voter", "present", "running", "state", "restart", "new_defaults")
+        },
         **{name: {"type": "str", "default": ""} for name in ("ca", "certificate")},
         **{name: {"type": "path", "no_log": False} for name in ("tls_cert", "tls_key")},
         "seal": {"type": "dict"},

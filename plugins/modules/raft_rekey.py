@@ -11,11 +11,12 @@ module: raft_rekey
 short_description: Replace the unseal keys or recovery keys of a cluster
 version_added: 0.2.0
 description:
-  - Replaces the unseal keys and the root key or, with auto-unseal, the recovery keys. It then rotates the data encryption key. No server
-    is restarted or sealed.
-  - The new keys are stored in place of the old ones before the old ones stop working. The old keys are saved in O(backup_dir), because
-    earlier snapshots need them.
-  - Every run replaces the keys. After an interrupted run, the next run determines which keys are valid and continues with them.
+  - Replaces the unseal keys and the root key or, with auto-unseal, the recovery keys. It then rotates the data
+    encryption key. No server is restarted or sealed.
+  - The new keys are stored in place of the old ones before the old ones stop working. The old keys are saved in
+    O(backup_dir), because earlier snapshots need them.
+  - Every run replaces the keys. After an interrupted run, the next run determines which keys are valid and continues
+    with them.
   - Needs a token with the policy C(holdfast-rekey), which the playbook C(policies) writes.
 author:
   - The holdfast developers (@holdfast)
@@ -27,9 +28,9 @@ extends_documentation_fragment:
   - holdfast.raft._connection.token
 options:
   shares_file:
-    description: The file with the current keys, as saved by M(holdfast.raft.raft_bootstrap). The new keys are written to it. Its format,
-      other content and owner are preserved, and a symbolic link stays a link.
-      If it is encrypted with Ansible Vault, the new keys and the saved old ones are encrypted with the same vault ID.
+    description: The file with the current keys, as saved by M(holdfast.raft.raft_bootstrap). The new keys are written
+      to it. Its format, other content and owner are preserved, and a symbolic link stays a link. If it is encrypted
+      with Ansible Vault, the new keys and the saved old ones are encrypted with the same vault ID.
     type: path
   shares_command:
     description: A command that stores the keys instead of a file, as in M(holdfast.raft.raft_bootstrap).
@@ -46,10 +47,12 @@ options:
     default: []
     version_added: 0.3.0
   secret_shares:
-    description: The number of new keys. Defaults to the current number. With O(pgp_key_files), the number of files is used.
+    description: The number of new keys. Defaults to the current number. With O(pgp_key_files), the number of files is
+      used.
     type: int
   secret_threshold:
-    description: The number of new keys required to unseal or to authorise an operation. Defaults to the current threshold.
+    description: The number of new keys required to unseal or to authorise an operation. Defaults to the current
+      threshold.
     type: int
   pgp_key_files:
     description: Files with public PGP keys, one for each new key holder.
@@ -68,8 +71,8 @@ options:
     default: false
   rotate_root_key:
     description:
-      - With auto-unseal, also rotate the root key. Otherwise, after a seal key rotation, the old seal key and an old snapshot together
-        still reveal the root key.
+      - With auto-unseal, also rotate the root key. Otherwise, after a seal key rotation, the old seal key and an old
+        snapshot together still reveal the root key.
       - Vault does not support this.
     type: bool
     default: false
@@ -119,7 +122,9 @@ ROTATE_ROOT = "sys/rotate/root"
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     keys = [pgp.public_key(path) for path in params["pgp_key_files"] or []]
-    _ephemeral.check(params["shares_file"] or params["backup_dir"], params["allow_ephemeral"] or bool(params["shares_command"]))
+    _ephemeral.check(
+        params["shares_file"] or params["backup_dir"], params["allow_ephemeral"] or bool(params["shares_command"])
+    )
     _ephemeral.check(params["backup_dir"], params["allow_ephemeral"])
     if params["share_dir"] and keys:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
@@ -132,9 +137,13 @@ def run(module: AnsibleModule) -> dict[str, object]:
     base = rekey_path(status)
     new_root = params["rotate_root_key"] and has_auto_unseal(status)
     if new_root and kind_of(status) == VAULT:
-        raise Refused("rotate_root_key: Vault cannot replace only its root key; nothing was changed. Leave the option out")
+        raise Refused(
+            "rotate_root_key: Vault cannot replace only its root key; nothing was changed. Leave the option out"
+        )
     rotations = dict.fromkeys([ROTATE, *([ROTATE_ROOT] if new_root else [])], capabilities.SUDO)
-    capabilities.check(leader, {f"{base}/init": capabilities.UPDATE, f"{base}/update": capabilities.UPDATE, **rotations})
+    capabilities.check(
+        leader, {f"{base}/init": capabilities.UPDATE, f"{base}/update": capabilities.UPDATE, **rotations}
+    )
     if module.check_mode:
         return {"changed": True, "former_shares_file": "", "share_files": []}
     wish = {
@@ -143,7 +152,12 @@ def run(module: AnsibleModule) -> dict[str, object]:
         **({"pgp_keys": keys} if keys else {}),
     }
     answer, before = rekey(
-        Rekey(leader, base, has_auto_unseal(status)), kept, params["backup_dir"], wish, params["force"], params["key_dirs"]
+        Rekey(leader, base, has_auto_unseal(status)),
+        kept,
+        params["backup_dir"],
+        wish,
+        params["force"],
+        params["key_dirs"],
     )
     _module.mask(module, [*answer["keys"], *answer["keys_base64"]])
     _progress.record("replaced the key shares")
@@ -152,7 +166,10 @@ def run(module: AnsibleModule) -> dict[str, object]:
         try:
             files = pgp.write(params["share_dir"], params["pgp_key_files"], answer["keys_base64"])
         except OSError as exc:
-            module.warn(f"the encrypted shares are in {kept.place} only, since {params['share_dir']} cannot be written: {exc.strerror}")
+            module.warn(
+                f"the encrypted shares are in {kept.place} only, since {params['share_dir']} cannot be written: "
+                f"{exc.strerror}"
+            )
     try:
         if new_root:
             leader.put(ROTATE_ROOT, {})
@@ -161,8 +178,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
     except RaftError as exc:
         if new_root:
             raise RaftError(
-                f"the new shares in {kept.place} are valid, but the root key or the data key was not rotated: {exc}. Until a rekey has "
-                "rotated both, an old seal key and an old snapshot can still decrypt new data. Run this again"
+                f"the new shares in {kept.place} are valid, but the root key or the data key was not rotated: {exc}. "
+                "Until a rekey has rotated both, an old seal key and an old snapshot can still decrypt new data. Run "
+                "this again"
             ) from exc
         module.warn(f"the new shares are valid, but the data key was not rotated: {exc}. Run: operator rotate")
     return {"changed": True, "former_shares_file": before, "share_files": files}
@@ -189,7 +207,9 @@ def main() -> None:
         supports_check_mode=True,
     )
     if bool(module.params["shares_file"]) == bool(module.params["shares_command"]):
-        module.fail_json(msg="set either shares_file or shares_command: the new shares take the place of the old ones there")
+        module.fail_json(
+            msg="set either shares_file or shares_command: the new shares take the place of the old ones there"
+        )
     _module.run(module, run)
 
 

@@ -11,12 +11,12 @@ module: raft_seal
 short_description: Seal servers, removing their keys from memory
 version_added: 0.1.0
 description:
-  - Seals each unsealed server in O(url). A sealed server serves no requests, and its data cannot be read until enough key holders unseal
-    it.
+  - Seals each unsealed server in O(url). A sealed server serves no requests, and its data cannot be read until enough
+    key holders unseal it.
   - Needs a token that may update C(sys/seal) with the capability C(sudo).
-  - On Vault, and on OpenBao without standby reads, the API can seal only the leader. The module therefore seals each server when it
-    becomes the leader. The last servers are too few to elect one. They serve no requests, but keep their keys in memory until you restart
-    them or, with auto-unseal, stop them. A warning lists these servers.
+  - On Vault, and on OpenBao without standby reads, the API can seal only the leader. The module therefore seals each
+    server when it becomes the leader. The last servers are too few to elect one. They serve no requests, but keep their
+    keys in memory until you restart them or, with auto-unseal, stop them. A warning lists these servers.
   - A sealed server with auto-unseal unseals itself only when it is restarted. A warning lists these servers too.
 author:
   - The holdfast developers (@holdfast)
@@ -88,19 +88,27 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     # Seal in parallel: after a break-in, a slow or unreachable server must not delay sealing the others.
     done = for_each(list(dict.fromkeys(url.rstrip("/") for url in module.params["url"])), work)
     nodes, faults = [node for node, _fault in done], [fault for _node, fault in done if fault]
-    # A stopped server serves no requests. A server with an untrusted certificate is still running, and has not been sealed.
+    # A stopped server serves no requests. A server with an untrusted certificate is still running, and has not been
+    # sealed.
     silent = [node for node in nodes if not node.reachable]
     unknown, stopped = [node for node in silent if node.untrusted], [node for node in silent if not node.untrusted]
     if len(silent) == len(nodes):
         raise Unreachable(f"no server was sealed, because none could be reached: {silent[0].error}")
     if stopped:
-        _module.warn(module, f"{', '.join(node.url for node in stopped)}: no response, so nothing was sealed there ({stopped[0].error})")
+        _module.warn(
+            module,
+            f"{', '.join(node.url for node in stopped)}: no response, so nothing was sealed there ({stopped[0].error})",
+        )
     unsealed = [node for node in nodes if _serves(node)]
     refused = [fault for fault in faults if isinstance(fault, Forbidden)]
-    if refused and all(isinstance(fault, Forbidden) or _is_standby(fault) for fault in faults) and len(faults) == len(unsealed):
+    if (
+        refused
+        and all(isinstance(fault, Forbidden) or _is_standby(fault) for fault in faults)
+        and len(faults) == len(unsealed)
+    ):
         raise Forbidden(
-            f"{refused[0]}; nothing was sealed. The token needs the capabilities update and sudo on sys/seal, which the policy "
-            "holdfast-seal gives it",
+            f"{refused[0]}; nothing was sealed. The token needs the capabilities update and sudo on sys/seal, which "
+            "the policy holdfast-seal gives it",
             403,
             refused[0].url,
         )
@@ -117,14 +125,16 @@ def seal(module: AnsibleModule) -> dict[str, object]:
         raise RaftError(f"{text}. {cause}{_manual_seal_advice(unsealed)}", **so_far)
     if unknown:
         raise Unreachable(
-            f"{', '.join(node.url for node in unknown)}: not sealed, because the TLS certificate check failed ({unknown[0].error})",
+            f"{', '.join(node.url for node in unknown)}: not sealed, because the TLS certificate check failed "
+            f"({unknown[0].error})",
             **so_far,
         )
     if left:
         _module.warn(
             module,
-            f"{', '.join(left)}: cannot be sealed over the API, since no server leads after the others were sealed. They serve no "
-            f"requests, but keep their keys in memory. {_manual_seal_advice([node for node in unsealed if node.url in left])}",
+            f"{', '.join(left)}: cannot be sealed over the API, since no server leads after the others were sealed. "
+            "They serve no requests, but keep their keys in memory. "
+            f"{_manual_seal_advice([node for node in unsealed if node.url in left])}",
         )
     before = {node.url: node.sealed for node in nodes if node.reachable}
     after = {**before, **{node.url: True for node in sealed}}
@@ -146,11 +156,12 @@ def _manual_seal_advice(nodes: list[Node]) -> str:
 def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
     """Predict, for check mode, which Vault servers would stay unsealed, and return them with the error, if any.
 
-    Vault can only seal its leader, so the standbys that remain after quorum loss cannot be sealed. Which ones remain depends on the
-    elections.
+    Vault can only seal its leader, so the standbys that remain after quorum loss cannot be sealed. Which ones remain
+    depends on the elections.
     """
     unsealed = sorted(
-        (node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys), key=lambda node: not node.is_leader
+        (node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys),
+        key=lambda node: not node.is_leader,
     )
     if not unsealed:
         return [], None
@@ -181,10 +192,14 @@ def _seal_each_leader(left: list[str], settings: Settings) -> tuple[list[str], R
 
 
 def _still_led(left: list[str], settings: Settings) -> RaftError | None:
-    """Return an error if the standbys `left` could not be sealed because their leader is a server outside this task, or else None."""
+    """Return an error if the standbys `left` could not be sealed because their leader is a server outside this task, or
+    else None.
+    """
     with contextlib.suppress(Unreachable):
         if left:
-            return RaftError(f"{', '.join(left)}: only its leader can be sealed over the API, {Cluster(left, settings).leader().url}")
+            return RaftError(
+                f"{', '.join(left)}: only its leader can be sealed over the API, {Cluster(left, settings).leader().url}"
+            )
     return None
 
 

@@ -12,24 +12,26 @@ short_description: Save or restore a snapshot of a Raft cluster
 version_added: 0.1.0
 description:
   - Saves a snapshot to a file, or restores one. The module finds the leader first, and verifies every file in full.
-  - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same state is left unchanged.
-    Overwriting a snapshot of another cluster requires O(force).
+  - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same state
+    is left unchanged. Overwriting a snapshot of another cluster requires O(force).
   - A restore replaces all of the cluster's data. The module waits until every reachable server has applied it.
-  - Restoring another cluster's snapshot needs O(force) and that cluster's unseal keys. The restore seals all servers, and the module
-    unseals them with those keys. The keys are verified against the snapshot before anything is sent.
-  - Restoring a snapshot from before a rekey needs O(force) and the old keys. No server is sealed, but the old keys become the valid ones
-    again.
+  - Restoring another cluster's snapshot needs O(force) and that cluster's unseal keys. The restore seals all servers,
+    and the module unseals them with those keys. The keys are verified against the snapshot before anything is sent.
+  - Restoring a snapshot from before a rekey needs O(force) and the old keys. No server is sealed, but the old keys
+    become the valid ones again.
   - The current state is saved before a restore; see O(backup).
-  - A restore also replaces the tokens. If this task's token would become invalid, O(force) is required, because that token could not undo
-    the restore.
-  - Saving renews a periodic token once half of its period has passed, so a nightly job can use the same token indefinitely.
-  - Each product reads its own snapshots, and OpenBao also reads Vault's. Any other snapshot needs O(convert). Without it, the module
-    refuses, and says what a conversion would leave behind.
-  - The module rejects a snapshot with a different seal type, such as Shamir instead of a key management service, or a different key in that
-    service. O(force) does not override this, because no server could be unsealed afterwards.
-  - Restoring another OpenBao or Vault cluster's snapshot requires O(take_over), because it affects that cluster's real databases.
-  - If the data is not in Raft (with C(ha_storage), or a single server on a database), the module fails before it creates a file. Use
-    M(holdfast.raft.raft_dump) instead.
+  - A restore also replaces the tokens. If this task's token would become invalid, O(force) is required, because that
+    token could not undo the restore.
+  - Saving renews a periodic token once half of its period has passed, so a nightly job can use the same token
+    indefinitely.
+  - Each product reads its own snapshots, and OpenBao also reads Vault's. Any other snapshot needs O(convert). Without
+    it, the module refuses, and says what a conversion would leave behind.
+  - The module rejects a snapshot with a different seal type, such as Shamir instead of a key management service, or a
+    different key in that service. O(force) does not override this, because no server could be unsealed afterwards.
+  - Restoring another OpenBao or Vault cluster's snapshot requires O(take_over), because it affects that cluster's real
+    databases.
+  - If the data is not in Raft (with C(ha_storage), or a single server on a database), the module fails before it
+    creates a file. Use M(holdfast.raft.raft_dump) instead.
 author:
   - The holdfast developers (@holdfast)
 requirements:
@@ -44,8 +46,9 @@ attributes:
   check_mode:
     support: partial
     details:
-      - Saving and restoring always report a change, because the states are not compared. The file, the leader, the token and the unseal
-        keys are checked. Without unseal keys, only a real restore can detect that the snapshot is from another cluster.
+      - Saving and restoring always report a change, because the states are not compared. The file, the leader, the
+        token and the unseal keys are checked. Without unseal keys, only a real restore can detect that the snapshot is
+        from another cluster.
   diff_mode:
     support: full
   idempotent:
@@ -54,7 +57,8 @@ attributes:
 options:
   url:
     description:
-      - API addresses of members, such as C(https://10.0.0.1:8200), several separated by commas. Not needed for O(state=checked).
+      - API addresses of members, such as C(https://10.0.0.1:8200), several separated by commas. Not needed for
+        O(state=checked).
       - Default is E(BAO_ADDR) or E(VAULT_ADDR).
     type: list
     elements: str
@@ -65,43 +69,46 @@ options:
   state:
     description:
       - V(saved) writes the file, and V(restored) restores it.
-      - V(checked) verifies the whole file and tests the unseal keys on it, without contacting a server. In check mode the file may be
-        missing, and only the keys must be readable.
+      - V(checked) verifies the whole file and tests the unseal keys on it, without contacting a server. In check mode
+        the file may be missing, and only the keys must be readable.
     type: str
     choices: [saved, restored, checked]
     default: saved
   force:
     description:
-      - With O(state=restored), restore a snapshot even if it has different unseal keys or does not contain this task's token. A normal
-        restore is tried first.
+      - With O(state=restored), restore a snapshot even if it has different unseal keys or does not contain this task's
+        token. A normal restore is tried first.
       - With O(state=saved), overwrite the file even if it is a snapshot of another cluster.
     type: bool
     default: false
   leave_sealed:
     description:
-      - With O(force), restore another cluster's snapshot without its unseal keys. All servers then stay sealed until you unseal them with
-        those keys.
+      - With O(force), restore another cluster's snapshot without its unseal keys. All servers then stay sealed until
+        you unseal them with those keys.
       - With auto-unseal, restore a snapshot that has different recovery keys without supplying them.
     type: bool
     default: false
   take_over:
     description:
-      - On OpenBao and Vault, allow restoring another cluster's snapshot. This cluster then acts as the original one. Within seconds, it
-        revokes that cluster's leases and rotates the passwords that it manages, in the real databases and cloud accounts.
-      - Set this only if the original cluster is gone, or if these servers can reach neither it nor those systems. holdfast has no such
-        leases, and does not need this option.
+      - On OpenBao and Vault, allow restoring another cluster's snapshot. This cluster then acts as the original one.
+        Within seconds, it revokes that cluster's leases and rotates the passwords that it manages, in the real
+        databases and cloud accounts.
+      - Set this only if the original cluster is gone, or if these servers can reach neither it nor those systems.
+        holdfast has no such leases, and does not need this option.
     type: bool
     default: false
     version_added: 0.2.0
   convert:
     description:
-      - With O(state=restored), convert another product's snapshot. This needs its unseal keys or its seal. The file is not changed.
+      - With O(state=restored), convert another product's snapshot. This needs its unseal keys or its seal. The file is
+        not changed.
       - Of a holdfast snapshot's tokens, only this task's and the root token in O(shares_file) stay valid.
     type: bool
     default: false
     version_added: 0.3.0
   leave_behind:
-    description: The mounts and features that the target cannot serve and that may be dropped, as the report names them. Implies O(convert).
+    description: The mounts and features that the target cannot serve and that may be dropped, as the report names them.
+      Implies O(convert).
     type: list
     elements: str
     default: []
@@ -109,12 +116,13 @@ options:
   converter:
     description:
       - The program C(holdfast), which converts the snapshot.
-      - On the controller, the default is the collection's own server or that of the variable C(holdfast_node_archive). It is installed in
-        the directory C(holdfast_node_archive_cache).
+      - On the controller, the default is the collection's own server or that of the variable C(holdfast_node_archive).
+        It is installed in the directory C(holdfast_node_archive_cache).
     type: path
     version_added: 0.3.0
   seal:
-    description: To convert a snapshot with auto-unseal, the seal type with its settings, in the form of the variable C(holdfast_seal).
+    description: To convert a snapshot with auto-unseal, the seal type with its settings, in the form of the variable
+      C(holdfast_seal).
     type: json
     version_added: 0.3.0
   backup:
@@ -122,36 +130,40 @@ options:
     type: bool
     default: true
   backup_dir:
-    description: An existing directory for the backup of the current state (a new file, mode 0600). Defaults to the directory of O(path).
+    description: An existing directory for the backup of the current state (a new file, mode 0600). Defaults to the
+      directory of O(path).
     type: path
   seal_key_file:
     description:
-      - The file with the key of the C(static) seal. It allows the recovery keys to be verified against the snapshot before a restore.
+      - The file with the key of the C(static) seal. It allows the recovery keys to be verified against the snapshot
+        before a restore.
       - With O(state=checked), this key must decrypt the snapshot.
     type: path
     version_added: 0.3.0
   audit_devices:
     description:
-      - The servers' audit devices, in the format of C(holdfast_audit). A snapshot whose devices would keep OpenBao from electing a
-        leader is refused.
-      - This needs keys that decrypt the snapshot, from O(shares), O(shares_file), O(cluster_shares_file) or O(seal_key_file).
+      - The servers' audit devices, in the format of C(holdfast_audit). A snapshot whose devices would keep OpenBao from
+        electing a leader is refused.
+      - This needs keys that decrypt the snapshot, from O(shares), O(shares_file), O(cluster_shares_file) or
+        O(seal_key_file).
     type: json
     version_added: 0.4.0
   cluster_shares_file:
-    description: The file with the cluster's current unseal keys. It is only used to read the snapshot's audit devices, and may be missing.
+    description: The file with the cluster's current unseal keys. It is only used to read the snapshot's audit devices,
+      and may be missing.
     type: path
     version_added: 0.4.0
   key_dirs:
     description:
-      - Directories with saved C(*.keys.json) and C(*.seal.key) files. If the snapshot's keys are missing, the error names the file that
-        has them. The directory of O(path) is always searched.
+      - Directories with saved C(*.keys.json) and C(*.seal.key) files. If the snapshot's keys are missing, the error
+        names the file that has them. The directory of O(path) is always searched.
     type: list
     elements: path
     default: []
     version_added: 0.3.0
   allow_ephemeral:
-    description: Allow saving a snapshot to a path that is not mounted into the AWX execution environment. The snapshot is lost when the
-      job ends.
+    description: Allow saving a snapshot to a path that is not mounted into the AWX execution environment. The snapshot
+      is lost when the job ends.
     type: bool
     default: false
   wait:
@@ -259,13 +271,15 @@ backup_file:
   type: str
   sample: /var/backups/holdfast/before-restore-20261126T061736Z.snap
 retired_keys:
-  description: Whether the snapshot predates a rekey of this cluster. If so, the keys that the rekey retired are valid again.
+  description: Whether the snapshot predates a rekey of this cluster. If so, the keys that the rekey retired are valid
+    again.
   returned: when restored
   type: bool
   sample: false
   version_added: 0.3.0
 conversion:
-  description: What the conversion has moved and left behind, and who must log in again. Empty if the snapshot was not converted.
+  description: What the conversion has moved and left behind, and who must log in again. Empty if the snapshot was not
+    converted.
   returned: when restored
   type: list
   elements: str
@@ -278,13 +292,15 @@ other_product:
   sample: false
   version_added: 0.4.0
 opened:
-  description: True if the task has failed after a server accepted the snapshot's keys. Only those keys are valid from then on.
+  description: True if the task has failed after a server accepted the snapshot's keys. Only those keys are valid from
+    then on.
   returned: on such a failure
   type: bool
   sample: true
   version_added: 0.4.0
 foreign:
-  description: Whether the snapshot has different unseal keys from those the cluster had. If so, the servers now need the snapshot's keys.
+  description: Whether the snapshot has different unseal keys from those the cluster had. If so, the servers now need
+    the snapshot's keys.
   returned: when restored
   type: bool
   sample: false
@@ -359,7 +375,9 @@ def checked(module: AnsibleModule, file: str) -> dict[str, object]:
         contents.prove(_module.shares_of(module))
     key_file = module.params["seal_key_file"]
     if contents.seal_type == "static" and key_file and not contents.opens_with_seal_key(seal_key_from_file(key_file)):
-        raise Refused(f"the seal key in {key_file} does not open {path}, which was sealed with the key {contents.seal_key_id}")
+        raise Refused(
+            f"the seal key in {key_file} does not open {path}, which was sealed with the key {contents.seal_key_id}"
+        )
     return {"changed": False, **as_dict(archive)}
 
 
@@ -370,22 +388,34 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     leader = cluster.leader()
     target = transfer.product_of(leader)
     if target is None or not compatibility.needs_conversion(contents.product, target):
-        return {**send(module, cluster, file, found, contents, target), "conversion": [], "other_product": contents.product != target}
+        return {
+            **send(module, cluster, file, found, contents, target),
+            "conversion": [],
+            "other_product": contents.product != target,
+        }
     if not (module.params["convert"] or module.params["leave_behind"]):
         refuse_conversion(module, leader, file, contents, target)
     beside = os.path.dirname(os.path.abspath(path))
-    with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=beside if os.access(beside, os.W_OK) else None) as directory:
+    with tempfile.TemporaryDirectory(
+        prefix=".snapshot-", dir=beside if os.access(beside, os.W_OK) else None
+    ) as directory:
         copy = os.path.join(directory, "converted.snap")
         report = conversion.Converter.of(module, contents, target, [cluster.settings.token]).run(file, copy)
         if fault := conversion.refusal(report):
-            raise Refused(f"{path} was not converted, and nothing was sent. {'; '.join([*conversion.describe(report), fault])}")
+            raise Refused(
+                f"{path} was not converted, and nothing was sent. {'; '.join([*conversion.describe(report), fault])}"
+            )
         converted, contents = read(path, copy)
         result = send(module, cluster, copy, dataclasses.replace(converted, made=found.made), contents, target)
     return {**result, "conversion": conversion.describe(report), "other_product": True}
 
 
-def refuse_conversion(module: AnsibleModule, leader: Client, file: str, contents: SnapshotContents, target: Product) -> None:
-    """Raise Refused for another product's snapshot, with what a conversion would leave behind and how to consent to it."""
+def refuse_conversion(
+    module: AnsibleModule, leader: Client, file: str, contents: SnapshotContents, target: Product
+) -> None:
+    """Raise Refused for another product's snapshot, with what a conversion would leave behind and how to consent to
+    it.
+    """
     details = {}
     try:
         report = conversion.Converter.of(module, contents, target, [leader.settings.token]).run(file)
@@ -400,7 +430,12 @@ def refuse_conversion(module: AnsibleModule, leader: Client, file: str, contents
 
 
 def send(
-    module: AnsibleModule, cluster: Cluster, file: str, found: snapshot_archive.Archive, contents: SnapshotContents, target: Product | None
+    module: AnsibleModule,
+    cluster: Cluster,
+    file: str,
+    found: snapshot_archive.Archive,
+    contents: SnapshotContents,
+    target: Product | None,
 ) -> dict[str, object]:
     """Check and restore a snapshot that the cluster can read."""
     params = module.params
@@ -433,8 +468,12 @@ def send(
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     backup = params["backup"]
     if backup:
-        _ephemeral.check(directory, params["allow_ephemeral"], "set backup=false (in the playbook restore: holdfast_backup=false)")
-    authorised(leader, "update", "snapshot", *(["snapshot-force"] if params["force"] else []), certain=module.check_mode)
+        _ephemeral.check(
+            directory, params["allow_ephemeral"], "set backup=false (in the playbook restore: holdfast_backup=false)"
+        )
+    authorised(
+        leader, "update", "snapshot", *(["snapshot-force"] if params["force"] else []), certain=module.check_mode
+    )
     if backup and module.check_mode:
         transfer.writable(directory)
     elif backup:
@@ -458,7 +497,10 @@ def send(
 
 
 def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses: list[str]) -> None:
-    """Send the snapshot, warn of its `losses`, and wait for the restore. Any error names the backup of the previous state."""
+    """Send the snapshot, warn of its `losses`, and wait for the restore.
+
+    Any error names the backup of the previous state.
+    """
     try:
         job.send(leader)
         for warning in losses:
@@ -473,13 +515,18 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
         text = f"{exc}{job.backup_file and f'; the state before the restore is in {job.backup_file}'}{advice}"
         raise RaftError(text, **{**exc.details, "backup_file": job.backup_file}) from exc
     if job.revives_keys:
-        module.warn("the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module raft_rekey")
+        module.warn(
+            "the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module "
+            "raft_rekey"
+        )
     if job.sealing and job.stays_sealed:
-        module.warn("every server is sealed now: unseal each with the unseal keys of the snapshot's cluster (raft_unseal)")
+        module.warn(
+            "every server is sealed now: unseal each with the unseal keys of the snapshot's cluster (raft_unseal)"
+        )
     elif job.foreign and job.contents.seal_type == "shamir":
         module.warn(
-            "the unseal keys of the snapshot are the valid ones from now on. Keep them: no others can unseal a server that is sealed "
-            "or restarted"
+            "the unseal keys of the snapshot are the valid ones from now on. Keep them: no others can unseal a server "
+            "that is sealed or restarted"
         )
 
 
@@ -495,7 +542,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
         with snapshot_archive.as_saved(path) as file:
             return checked(module, file)
     if module.params["state"] == "restored" and not os.path.isfile(path):
-        raise ArchiveError(f"{path} does not exist (on the host where the module runs), or is not a file; nothing was restored")
+        raise ArchiveError(
+            f"{path} does not exist (on the host where the module runs), or is not a file; nothing was restored"
+        )
     if module.params["state"] == "saved":
         transfer.check_target(path)
     cluster = _module.cluster_of(module)

@@ -11,7 +11,8 @@ module: raft_step_down
 short_description: Move leadership away from servers
 version_added: 0.1.0
 description:
-  - If one of the servers in O(node_ids) is the leader, it steps down, and the module waits until another server takes over.
+  - If one of the servers in O(node_ids) is the leader, it steps down, and the module waits until another server takes
+    over.
   - The leader does not step down unless another voter is known to be healthy.
   - Needs a token that may read the membership, and update C(sys/step-down) with the capability C(sudo).
 author:
@@ -45,7 +46,8 @@ EXAMPLES = r"""
 
 RETURN = r"""
 leader:
-  description: The node ID of the leader after the task. In check mode, the current leader, or empty if leadership would move.
+  description: The node ID of the leader after the task. In check mode, the current leader, or empty if leadership would
+    move.
   returned: success
   type: str
   sample: n2

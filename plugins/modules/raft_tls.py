@@ -11,10 +11,11 @@ module: raft_tls
 short_description: Rotate the CA of the cluster port on holdfast servers
 version_added: 0.1.0
 description:
-  - The servers of a cluster authenticate each other with certificates from an internal CA. This module makes them create a new CA and new
-    certificates, and waits until no server trusts the old CA. The servers do not restart, and stay connected.
-  - The leader also starts a rotation automatically, one year before the CA expires. A rotation pauses while a server is down, and resumes
-    when it returns.
+  - The servers of a cluster authenticate each other with certificates from an internal CA. This module makes them
+    create a new CA and new certificates, and waits until no server trusts the old CA. The servers do not restart, and
+    stay connected.
+  - The leader also starts a rotation automatically, one year before the CA expires. A rotation pauses while a server is
+    down, and resumes when it returns.
   - This applies only to holdfast. OpenBao and Vault rotate these keys automatically, so the module does nothing there.
 author:
   - The holdfast developers (@holdfast)
@@ -79,8 +80,13 @@ PATH = f"{RAFT}/tls"
 
 
 def due(state: t.Mapping[str, t.Any], days: int, now: datetime.datetime) -> bool:
-    """Return whether the cluster port's CA should be rotated: the newest is at least `days` old, or a rotation is already in progress."""
-    made = max(datetime.datetime.fromisoformat(authority["not_before"].replace("Z", "+00:00")) for authority in state["authorities"])
+    """Return whether the cluster port's CA should be rotated: the newest is at least `days` old, or a rotation is
+    already in progress.
+    """
+    made = max(
+        datetime.datetime.fromisoformat(authority["not_before"].replace("Z", "+00:00"))
+        for authority in state["authorities"]
+    )
     return bool(state["rotating"]) or now - made >= datetime.timedelta(days=days)
 
 
@@ -103,7 +109,10 @@ def rotate(module: AnsibleModule) -> dict[str, object]:
 
 
 def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
-    """Wait for the rotation to finish and return the TLS state. On timeout, raise RaftError that names the lagging servers."""
+    """Wait for the rotation to finish and return the TLS state.
+
+    On timeout, raise RaftError that names the lagging servers.
+    """
     behind: list[str] = []
 
     def read() -> t.Mapping[str, t.Any]:
@@ -112,7 +121,9 @@ def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
         return found
 
     try:
-        return _module.waiter_of(module).until(read, lambda found: not found["rotating"], "the servers' new certificates", (RaftError,))
+        return _module.waiter_of(module).until(
+            read, lambda found: not found["rotating"], "the servers' new certificates", (RaftError,)
+        )
     except TimedOut as exc:
         if not behind:
             raise

@@ -11,13 +11,15 @@ module: raft_unseal
 short_description: Unseal servers with unseal keys
 version_added: 0.1.0
 description:
-  - Unseals one or more servers of a cluster, and waits until all are unsealed. Each server gets as many keys as it needs, as soon as it
-    responds.
-  - If O(url) has several servers and any of them was unsealed, the module also waits up to 45 seconds for a leader. OpenBao and Vault
-    need up to 30 seconds to elect one after all servers were sealed.
-  - Unseal progress from another client is reset first, unless O(partial) is set. Servers that are already unsealed are left unchanged.
-  - For servers with auto-unseal, the module only waits, for up to 30 seconds. They need no keys, and passing recovery keys is harmless.
-    Such a server that was sealed through the API unseals itself only after a restart, and the error says so.
+  - Unseals one or more servers of a cluster, and waits until all are unsealed. Each server gets as many keys as it
+    needs, as soon as it responds.
+  - If O(url) has several servers and any of them was unsealed, the module also waits up to 45 seconds for a leader.
+    OpenBao and Vault need up to 30 seconds to elect one after all servers were sealed.
+  - Unseal progress from another client is reset first, unless O(partial) is set. Servers that are already unsealed are
+    left unchanged.
+  - For servers with auto-unseal, the module only waits, for up to 30 seconds. They need no keys, and passing recovery
+    keys is harmless. Such a server that was sealed through the API unseals itself only after a restart, and the error
+    says so.
   - Unsealing needs no token. The token options are accepted so that the action group's defaults can be used.
 author:
   - The holdfast developers (@holdfast)
@@ -39,13 +41,13 @@ options:
     choices: [uninitialized, unreachable]
     default: []
   partial:
-    description: Submit the keys even if there are fewer than the threshold, and keep the progress from other key holders. The module
-      waits for a server only if these keys reach its threshold. Joining servers also accept keys.
+    description: Submit the keys even if there are fewer than the threshold, and keep the progress from other key
+      holders. The module waits for a server only if these keys reach its threshold. Joining servers also accept keys.
     type: bool
     default: false
   recovery_keys:
-    description: Also submit the keys to a sealed server with auto-unseal. OpenBao and Vault wait for the recovery keys as long as their
-      configuration has a disabled seal, even after the seal migration has finished.
+    description: Also submit the keys to a sealed server with auto-unseal. OpenBao and Vault wait for the recovery keys
+      as long as their configuration has a disabled seal, even after the seal migration has finished.
     type: bool
     default: false
     version_added: 0.3.0
@@ -99,10 +101,20 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    ELECTION_TIMEOUT_S,
+    Cluster,
+    read_nodes,
+    try_node,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, TimedOut, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    KeyStoreError,
+    RaftError,
+    TimedOut,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import (
     add,
@@ -133,7 +145,8 @@ class Unsealing:
     def __init__(self, module: AnsibleModule) -> None:
         self.module = module
         self.settings = _module.settings_of(module, needs_token=False)
-        # In check mode, a cluster that would only be created by this run has no keys yet, and reports that it is uninitialised.
+        # In check mode, a cluster that would only be created by this run has no keys yet, and reports that it is
+        # uninitialised.
         self.predicted = bool(_module.awaited(module))
         self.shares: list[str] = []
         self._no_shares: KeyStoreError | None = None  # raised later, because auto-unseal needs no keys
@@ -169,7 +182,9 @@ class Unsealing:
             if not node.reachable:
                 raise Unreachable(node.error)
         patience = Waiter(min(AUTO_UNSEAL_TIMEOUT_S, self.waiter.left()))
-        shut = [node for node in nodes if node.sealed and opens_by_restart(node) and not self._takes_recovery_keys(node)]
+        shut = [
+            node for node in nodes if node.sealed and opens_by_restart(node) and not self._takes_recovery_keys(node)
+        ]
         late = [node for node in shut if not self._opens(node.url, patience)]
         if self.wait and late:
             raise RaftError(_needs_restart(late))
@@ -178,17 +193,25 @@ class Unsealing:
     def _opens(self, url: str, patience: Waiter) -> bool:
         """Wait for the server to auto-unseal, and return whether it did."""
         with contextlib.suppress(TimedOut):
-            patience.until(lambda: try_node(Client(url, within(self.settings, patience))), lambda node: not node.sealed, "its seal")
+            patience.until(
+                lambda: try_node(Client(url, within(self.settings, patience))), lambda node: not node.sealed, "its seal"
+            )
             return True
         return False
 
     def open(self) -> list[Server]:
-        """Submit the unseal keys to every server, wait until all are unsealed, and return those that the task does not skip.
+        """Submit the unseal keys to every server, wait until all are unsealed, and return those that the task does not
+        skip.
 
-        Raises the error of the first server that cannot be unsealed, or TimedOut with a list of the servers that are still sealed.
+        Raises the error of the first server that cannot be unsealed, or TimedOut with a list of the servers that are
+        still sealed.
         """
         servers = for_each(self.urls, self._open)
-        opened = [server.url for server in servers if server.first and server.first.sealed and server.now and not server.now.sealed]
+        opened = [
+            server.url
+            for server in servers
+            if server.first and server.first.sealed and server.now and not server.now.sealed
+        ]
         so_far = {"changed": True, "unsealed": opened} if opened else {}
         for fault in [server.fault for server in servers if server.fault]:
             fault.details.update(so_far)
@@ -201,7 +224,8 @@ class Unsealing:
         late = [self._lacks(node) for node in left]
         if late and (self.wait or not all(node.reachable for node in nodes)):
             raise TimedOut(
-                f"timed out after {self.waiter.timeout:g} s waiting for the servers to be unsealed (last state: {'; '.join(late)})",
+                f"timed out after {self.waiter.timeout:g} s waiting for the servers to be unsealed (last state: "
+                f"{'; '.join(late)})",
                 **so_far,
             )
         if self.wait and opened and len(self.urls) > 1:
@@ -216,7 +240,10 @@ class Unsealing:
         return self.partial and node.sealed and node.progress + len(self.shares) < node.threshold
 
     def _open(self, url: str) -> Server:
-        """Try to unseal the server at `url` until it is unsealed, the timeout expires or another server fails. Return its progress."""
+        """Try to unseal the server at `url` until it is unsealed, the timeout expires or another server fails.
+
+        Return its progress.
+        """
         server = Server(url)
         try:
             self.waiter.until(
@@ -232,7 +259,8 @@ class Unsealing:
         return server
 
     def _advance(self, server: Server) -> Node:
-        """Query one server's seal status, submit the unseal keys unless that was already done, and return its new status.
+        """Query one server's seal status, submit the unseal keys unless that was already done, and return its new
+        status.
 
         Raises RaftError if retrying cannot help.
         """
@@ -273,14 +301,17 @@ class Unsealing:
         if self._no_shares and node.reachable and not opens_by_restart(node):
             raise self._no_shares
         if node.reachable and not node.initialized and not self.predicted:
-            raise RaftError(f"{node.url} is not initialised: use raft_bootstrap for a new cluster, raft_join for a member")
+            raise RaftError(
+                f"{node.url} is not initialised: use raft_bootstrap for a new cluster, raft_join for a member"
+            )
         if node.reachable and node.initialized and node.sealed and takes_shares(node) and not self.partial:
             needed(node, self.shares)
 
     def _lacks(self, node: Node) -> str:
         """Return a message about why the server is still sealed, or "" if there is nothing to wait for.
 
-        With the option `partial`, the result is also "" for a server that has accepted some keys and needs more from other key holders.
+        With the option `partial`, the result is also "" for a server that has accepted some keys and needs more from
+        other key holders.
         """
         if not node.sealed or (self.partial and node.reachable and 0 < node.progress < node.threshold):
             return ""
@@ -296,14 +327,18 @@ def _needs_restart(nodes: list[Node]) -> str:
     if reasons := [f"{node.url}: {node.seal_warning}" for node in nodes if node.seal_warning]:
         return "; ".join(reasons)
     return (
-        f"{', '.join(node.url for node in nodes)} is sealed and uses auto-unseal. If it has just started, auto-unseal is failing, "
-        "and its log says why. If it was sealed over the API, it unseals only when it is restarted"
+        f"{', '.join(node.url for node in nodes)} is sealed and uses auto-unseal. If it has just started, auto-unseal "
+        "is failing, and its log says why. If it was sealed over the API, it unseals only when it is restarted"
     )
 
 
 def _stuck(server: Server) -> bool:
     """Return whether a server with auto-unseal has had more than AUTO_UNSEAL_TIMEOUT_S seconds to unseal itself."""
-    return server.now is not None and opens_by_restart(server.now) and time.monotonic() - server.seen > AUTO_UNSEAL_TIMEOUT_S
+    return (
+        server.now is not None
+        and opens_by_restart(server.now)
+        and time.monotonic() - server.seen > AUTO_UNSEAL_TIMEOUT_S
+    )
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

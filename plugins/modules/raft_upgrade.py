@@ -11,11 +11,12 @@ module: raft_upgrade
 short_description: Finish the upgrade of a holdfast cluster
 version_added: 0.1.0
 description:
-  - After an upgrade, servers keep writing the data format of the previous version, so that each of them can be rolled back. This module
-    switches the cluster to the newest format that all of its servers can read. Versions that cannot read that format no longer start
-    afterwards.
-  - New API paths can fall under the wildcards of stored policies. The module reports each policy that gains a right. If the holders of
-    one could get other policies with it, and could not before, the upgrade stays unfinished until you narrow or accept that policy.
+  - After an upgrade, servers keep writing the data format of the previous version, so that each of them can be rolled
+    back. This module switches the cluster to the newest format that all of its servers can read. Versions that cannot
+    read that format no longer start afterwards.
+  - New API paths can fall under the wildcards of stored policies. The module reports each policy that gains a right. If
+    the holders of one could get other policies with it, and could not before, the upgrade stays unfinished until you
+    narrow or accept that policy.
   - This applies only to holdfast. On OpenBao and Vault, the module does nothing.
 author:
   - The holdfast developers (@holdfast)
@@ -57,7 +58,8 @@ servers:
   type: dict
   sample: {n1: 1, n2: 1, n3: 1}
 policies:
-  description: The stored policies that gain a right when the upgrade is finished, with their rules and what those allow.
+  description: The stored policies that gain a right when the upgrade is finished, with their rules and what those
+    allow.
   returned: if there are any
   type: list
   elements: dict
@@ -76,7 +78,8 @@ report:
   type: list
   elements: str
   version_added: 0.4.0
-  sample: ["finishing the upgrade gives the policy all new rights:", "  the rule for * allows read on identity/entity/id/:id"]
+  sample: ["finishing the upgrade gives the policy all new rights:",
+    "  the rule for * allows read on identity/entity/id/:id"]
 """
 
 import typing as t
@@ -97,8 +100,8 @@ def _report(policies: t.Sequence[t.Mapping[str, t.Any]], waiting: t.Sequence[str
     if waiting:
         risky = ",".join(policy["name"] for policy in policies if policy["can_grant_policies"])
         lines.append(
-            f"the upgrade stays unfinished because of {', '.join(waiting)}, and everything works as before. Narrow those rules, or add "
-            f"rules that deny the new paths. To accept them, set holdfast_accept_policies={risky}"
+            f"the upgrade stays unfinished because of {', '.join(waiting)}, and everything works as before. Narrow "
+            f"those rules, or add rules that deny the new paths. To accept them, set holdfast_accept_policies={risky}"
         )
     return lines
 
@@ -119,17 +122,26 @@ def finish(module: AnsibleModule) -> dict[str, object]:
     if waiting:
         after = before
         if not module.check_mode:
-            _module.warn(module, f"The upgrade was not finished. Narrow or accept these policies first: {', '.join(waiting)}")
+            _module.warn(
+                module, f"The upgrade was not finished. Narrow or accept these policies first: {', '.join(waiting)}"
+            )
     if after > before and not module.check_mode:
         leader.put(f"{RAFT}/upgrade", {})
         _progress.record("finished the upgrade")
         after = int(leader.get(f"{RAFT}/upgrade").data["format"])
-    return {**_module.changes({"format": before}, {"format": after}), "format": after, "servers": found["servers"], **widened}
+    return {
+        **_module.changes({"format": before}, {"format": after}),
+        "format": after,
+        "servers": found["servers"],
+        **widened,
+    }
 
 
 def main() -> None:
     options = {"accept_policies": {"type": "list", "elements": "str", "default": []}}
-    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True)
+    module = AnsibleModule(
+        argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True
+    )
     _module.run(module, finish, assumed={"changed": False, "format": 0, "servers": {}})
 
 

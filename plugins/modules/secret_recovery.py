@@ -12,7 +12,8 @@ short_description: Internal. Copy secrets and policies from a snapshot into the 
 version_added: 0.4.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.recover_secrets), whose variables it reads.
-  - It opens snapshots in a sandbox on the task's host, as M(holdfast.raft.raft_drill) does, and writes from the controller.
+  - It opens snapshots in a sandbox on the task's host, as M(holdfast.raft.raft_drill) does, and writes from the
+    controller.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -48,7 +49,8 @@ lines:
   elements: str
   sample: ["1 missing, 1 recovered"]
 counts:
-  description: The numbers of secrets, mounts and policies in each state, of those that were written, and of concurrent changes.
+  description: The numbers of secrets, mounts and policies in each state, of those that were written, and of concurrent
+    changes.
   returned: success
   type: dict
   sample: {missing: 1, deleted: 0, different: 0, equal: 0, recovered: 1, conflicts: 0}
@@ -61,7 +63,9 @@ SPEC = {"location": {"type": "dict", "required": True}}
 
 def main() -> None:
     """Fail with a hint. The action plugin of the same name does the work."""
-    AnsibleModule(argument_spec=SPEC, supports_check_mode=True).fail_json(msg="use the playbook holdfast.raft.recover_secrets")
+    AnsibleModule(argument_spec=SPEC, supports_check_mode=True).fail_json(
+        msg="use the playbook holdfast.raft.recover_secrets"
+    )
 
 
 if __name__ == "__main__":

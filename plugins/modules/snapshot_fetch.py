@@ -12,12 +12,14 @@ short_description: Internal. Fetch a scheduled snapshot from its target to the c
 version_added: 0.3.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.restore).
-  - Chooses one of the snapshots that M(holdfast.raft.snapshot_job) has stored, downloads it on the host, and copies it to the controller.
-    The controller needs no access to the target.
-  - Compares the file with its stored checksum on the host and again on the controller. Memory use does not depend on its size.
-  - The file on the controller is temporary, and is deleted when the playbook ends. The copy on the host is deleted at once. Check mode
-    fetches the snapshot too.
-  - Installs rclone from the host's distribution if it is missing. With root, rclone runs under the account of the snapshot job.
+  - Chooses one of the snapshots that M(holdfast.raft.snapshot_job) has stored, downloads it on the host, and copies it
+    to the controller. The controller needs no access to the target.
+  - Compares the file with its stored checksum on the host and again on the controller. Memory use does not depend on
+    its size.
+  - The file on the controller is temporary, and is deleted when the playbook ends. The copy on the host is deleted at
+    once. Check mode fetches the snapshot too.
+  - Installs rclone from the host's distribution if it is missing. With root, rclone runs under the account of the
+    snapshot job.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -119,7 +121,9 @@ def download(params: t.Mapping[str, t.Any], given: t.Mapping[str, t.Any]) -> dic
     files = target.files()
     try:
         now = max(given["now"], time.time())  # Either clock may be behind, which would hide the newest snapshots.
-        name = choice.choose(files, params["cluster_name"], params["snapshot"], now, params["cluster_id"], params["rebuilt"])
+        name = choice.choose(
+            files, params["cluster_name"], params["snapshot"], now, params["cluster_id"], params["rebuilt"]
+        )
     except Refused as exc:
         advice = (
             "Name a snapshot or a cluster ID (in the playbook restore: holdfast_restore_from)"
@@ -135,8 +139,8 @@ def download(params: t.Mapping[str, t.Any], given: t.Mapping[str, t.Any]) -> dic
     disk = shutil.disk_usage(directory)
     if disk.free - files[name.file] < min(job.RESERVED_BYTES, job.RESERVED_SHARE * disk.total):
         raise RaftError(
-            f"{directory.parent} on this host has too little free space for {name.file} ({files[name.file]} bytes). Free some, or set "
-            "ansible_remote_tmp to a directory on another disk"
+            f"{directory.parent} on this host has too little free space for {name.file} ({files[name.file]} bytes). "
+            "Free some, or set ansible_remote_tmp to a directory on another disk"
         )
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:
         os.fchown(stream.fileno(), directory.stat().st_uid, -1)

@@ -11,13 +11,13 @@ module: snapshot_job
 short_description: Install the systemd timer that stores snapshots of holdfast, OpenBao or Vault
 version_added: 0.3.0
 description:
-  - Installs a timer on the host of a server. While that server is the leader, the timer's job stores snapshots in a directory or at any
-    rclone remote, reads them back, and deletes the older ones.
+  - Installs a timer on the host of a server. While that server is the leader, the timer's job stores snapshots in a
+    directory or at any rclone remote, reads them back, and deletes the older ones.
   - Installs rclone from the host's distribution if it is missing.
   - Runs the job once, and fails if the job fails.
-  - The job has a token of its own. If it has none that works, the module creates one from the controller, with the connection and token
-    in the variable C(holdfast_api). That token must be allowed to create the mount C(holdfast/), the policy C(holdfast-snapshot) and an
-    orphan token.
+  - The job has a token of its own. If it has none that works, the module creates one from the controller, with the
+    connection and token in the variable C(holdfast_api). That token must be allowed to create the mount C(holdfast/),
+    the policy C(holdfast-snapshot) and an orphan token.
   - Needs root and systemd on the host.
 author:
   - The holdfast developers (@holdfast)
@@ -58,7 +58,8 @@ options:
         description: The textfile directory of Prometheus's node exporter. The default is Debian's, if it exists.
         type: str
   snapshot_now:
-    description: Store a snapshot even if none is due. That always happens when the target or its credentials have changed.
+    description: Store a snapshot even if none is due. That always happens when the target or its credentials have
+      changed.
     type: bool
     default: false
   replaces:
@@ -72,7 +73,8 @@ options:
     description:
       - V(present) installs the job.
       - V(absent) removes it from this host and revokes its token. Stored snapshots stay.
-      - V(ended) also deletes the cluster's record of its snapshots, so that the playbook C(status) no longer expects any.
+      - V(ended) also deletes the cluster's record of its snapshots, so that the playbook C(status) no longer expects
+        any.
     type: str
     choices: [present, absent, ended]
     default: present
@@ -100,7 +102,8 @@ EXAMPLES = r"""
       environment: {RCLONE_S3_PROVIDER: AWS, RCLONE_S3_ENV_AUTH: "true"}
   become: true
   vars:
-    holdfast_api: {url: ["https://10.0.0.1:8200"], ca_cert: /srv/production/ca.pem, token_file: /srv/production/init.json}
+    holdfast_api: {url: ["https://10.0.0.1:8200"], ca_cert: /srv/production/ca.pem,
+      token_file: /srv/production/init.json}
 """
 
 RETURN = r"""
@@ -164,7 +167,9 @@ def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any
         return {"needs": "rclone"}
     schedule = Schedule.parse({**params["schedule"], "environment": given["environment"]})
     url = params["url"].rstrip("/")
-    settings = job.Settings(params["cluster_name"], url, given["ca"], given["tls_server_name"], installation.state, schedule)
+    settings = job.Settings(
+        params["cluster_name"], url, given["ca"], given["tls_server_name"], installation.state, schedule
+    )
     token, serves = given["token"] or installation.token, True
     try:
         needs_token = not given["token"] and not timer.token_works(settings.api(token))
@@ -181,14 +186,16 @@ def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any
         return {}
     if schedule.directory and os.stat(schedule.directory).st_dev == os.stat("/").st_dev:
         module.warn(
-            f"{schedule.directory} is on the host's root file system, so its snapshots are lost with the host. Mount a shared one there"
+            f"{schedule.directory} is on the host's root file system, so its snapshots are lost with the host. Mount a "
+            "shared one there"
         )
     installation.run(snapshot=moved or params["snapshot_now"], replaces=params["replaces"])
     return {"leader": serves and bool(settings.api("").request("GET", "sys/leader").get("is_self"))}
 
 
 def main() -> None:
-    # The action plugin passes secrets as one JSON text. As separate values, Ansible would mask each of them everywhere, even `true`.
+    # The action plugin passes secrets as one JSON text. As separate values, Ansible would mask each of them everywhere,
+    # even `true`.
     module = AnsibleModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
     params, result = module.params, {}
     if not params["_given"]:
@@ -205,7 +212,9 @@ def main() -> None:
         module.fail_json(**_progress.failure(str(exc), changed=bool(installation.changes.done)))
     except OSError as exc:
         module.fail_json(
-            **_progress.failure(f"{exc.filename}: {exc.strerror}; this task needs root", changed=bool(installation.changes.done))
+            **_progress.failure(
+                f"{exc.filename}: {exc.strerror}; this task needs root", changed=bool(installation.changes.done)
+            )
         )
     changes = installation.changes
     module.exit_json(changed=bool(changes.done), done=changes.done, diff=changes.diff, unit=installation.unit, **result)

@@ -12,8 +12,8 @@ short_description: Internal. Create a token that may only save snapshots
 version_added: 0.3.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.snapshot_schedule).
-  - Writes the policy C(holdfast-snapshot), enables the KV mount C(holdfast/) for the record of the scheduled snapshots, and creates a
-    periodic orphan token with only that policy.
+  - Writes the policy C(holdfast-snapshot), enables the KV mount C(holdfast/) for the record of the scheduled snapshots,
+    and creates a periodic orphan token with only that policy.
   - M(holdfast.raft.snapshot_job) calls this module. Every call creates a new token and returns it, so use C(no_log).
 author:
   - The holdfast developers (@holdfast)
@@ -72,7 +72,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import W
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Configuration, Entry
 from ansible_collections.holdfast.raft.plugins.module_utils._config.namespaces import Namespace
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    RaftError,
+    Refused,
+)
 
 POLICY = "holdfast-snapshot"
 PERIOD = "768h"
@@ -100,7 +106,9 @@ def is_users_mount(leader: Client) -> bool:
         if mount is None or mount["type"] not in _kv.ENGINES or _kv.version(mount) != 1:
             return mount is not None
         keys = leader.get(f"{record.MOUNT}/?list=true").data["keys"]
-        return [f"{record.MOUNT}/{key}" for key in keys] != [record.PATH] or not record.Record.parse(leader.get(record.PATH).data).every
+        return [f"{record.MOUNT}/{key}" for key in keys] != [record.PATH] or not record.Record.parse(
+            leader.get(record.PATH).data
+        ).every
     return False
 
 
@@ -109,23 +117,30 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     if params["state"] == "checked":
         if is_users_mount(leader):
             module.warn(
-                f"{record.MOUNT}/ is a mount of your own, and the policies holdfast-status and holdfast-snapshot give access to "
-                f"{record.PATH}, where scheduled snapshots keep their record. Move your mount, or keep no secret at that path"
+                f"{record.MOUNT}/ is a mount of your own, and the policies holdfast-status and holdfast-snapshot give "
+                f"access to {record.PATH}, where scheduled snapshots keep their record. Move your mount, or keep no "
+                "secret at that path"
             )
         return {"changed": False, "client_token": ""}
-    wanted = {"policies": [POLICY], "no_default_policy": True, "period": PERIOD, "display_name": f"snapshot-{params['host']}"}
+    wanted = {
+        "policies": [POLICY],
+        "no_default_policy": True,
+        "period": PERIOD,
+        "display_name": f"snapshot-{params['host']}",
+    }
     try:
         try:
             diff = prepare(leader, params["policy"], module.check_mode)
         except ApiError as exc:
             if not exc.says("already in use"):
                 raise
-            diff = prepare(leader, params["policy"], module.check_mode)  # Another host's task has enabled the mount meanwhile.
+            # Another host's task has enabled the mount meanwhile.
+            diff = prepare(leader, params["policy"], module.check_mode)
         token = "" if module.check_mode else leader.put("auth/token/create-orphan", wanted).body["auth"]["client_token"]
     except Forbidden as exc:
         raise RaftError(
-            f"the snapshot job of {params['host']} needs a new token, and the token of this run may not create it ({exc}). Run the "
-            "playbook holdfast.raft.snapshot_schedule with an administrator's token"
+            f"the snapshot job of {params['host']} needs a new token, and the token of this run may not create it "
+            f"({exc}). Run the playbook holdfast.raft.snapshot_schedule with an administrator's token"
         ) from exc
     return {"changed": True, "client_token": token, "diff": diff}
 

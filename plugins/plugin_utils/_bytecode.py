@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Python's usual cache of compiled code for this collection's libraries. Ansible's own loader compiles them in every run and task."""
+"""Python's usual cache of compiled code for this collection's libraries.
+
+Ansible's own loader compiles them in every run and task.
+"""
 
 from __future__ import annotations
 

@@ -36,7 +36,10 @@ API_OPTIONS = {
 
 
 class Templated(t.Mapping[str, t.Any]):
-    """A task's variables, templated when they are read. A variable that refers to an undefined one counts as not set."""
+    """A task's variables, templated when they are read.
+
+    A variable that refers to an undefined one counts as not set.
+    """
 
     def __init__(self, values: t.Mapping[str, t.Any], template: t.Callable[[t.Any], t.Any]) -> None:
         self._values, self._template = values, template
@@ -57,8 +60,8 @@ class Templated(t.Mapping[str, t.Any]):
 def with_api_defaults(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
     """Return a task's arguments, completed with the defaults in `api`.
 
-    If the task names any source of the token, no token source is taken from `api`. The same holds for the unseal keys. An empty token is
-    left out, so that the environment applies.
+    If the task names any source of the token, no token source is taken from `api`. The same holds for the unseal keys.
+    An empty token is left out, so that the environment applies.
     """
     wanted = set(API_OPTIONS.get(module, CONNECTION_OPTIONS))
     if api.get("tls_server_name"):  # Otherwise the environment applies.
@@ -71,7 +74,9 @@ def with_api_defaults(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[
 
 def use_controller(action: ActionBase, values: Values) -> Values:
     """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
-    action._connection = action._shared_loader_obj.connection_loader.get("ansible.builtin.local", action._play_context, None)
+    action._connection = action._shared_loader_obj.connection_loader.get(
+        "ansible.builtin.local", action._play_context, None
+    )
     fork_modules(action)
     use_passwords(action._loader)
     given = RunVariables(Templated(values, action._templar.template))
@@ -82,11 +87,17 @@ def use_controller(action: ActionBase, values: Values) -> Values:
 
 def is_controller(action: ActionBase, values: Values) -> bool:
     """Return whether the task's host is the controller itself, with the same Python and the same user."""
-    if action._connection.transport.rpartition(".")[2] != "local" or action._connection.become or action._task.delegate_to:
+    if (
+        action._connection.transport.rpartition(".")[2] != "local"
+        or action._connection.become
+        or action._task.delegate_to
+    ):
         return False
     python = str(Templated(values, action._templar.template).get("ansible_python_interpreter") or "")
     # The directory decides the virtual environment, in which python and python3 are the same.
-    return os.path.dirname(python) == os.path.dirname(sys.executable) and os.path.realpath(python) == os.path.realpath(sys.executable)
+    return os.path.dirname(python) == os.path.dirname(sys.executable) and os.path.realpath(python) == os.path.realpath(
+        sys.executable
+    )
 
 
 def run_module(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:

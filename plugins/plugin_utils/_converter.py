@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Installation of the snapshot converter, which is the holdfast server's program, on the controller. See decision 36."""
+"""Installation of the snapshot converter, which is the holdfast server's program, on the controller.
+
+See decision 36.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +25,12 @@ INSTALLER = str(COLLECTION / "roles" / "holdfast_node" / "files" / "install.py")
 def install(variables: RunVariables) -> str:
     """Install the program in the archive cache unless it is there, and return its path. Raise RaftError on failure."""
     if sys.version_info < MIN_PYTHON:
-        raise RaftError(f"converting a snapshot needs Python {'.'.join(map(str, MIN_PYTHON))} or later on the controller")
-    archive = variables.path("holdfast_node_archive") if variables.text("holdfast_node_archive", "auto") != "auto" else ""
+        raise RaftError(
+            f"converting a snapshot needs Python {'.'.join(map(str, MIN_PYTHON))} or later on the controller"
+        )
+    archive = (
+        variables.path("holdfast_node_archive") if variables.text("holdfast_node_archive", "auto") != "auto" else ""
+    )
     cache = variables.path("holdfast_node_archive_cache", "~/.cache/holdfast")
     python = json.loads(_python("-c", PROBE_SCRIPT))
     package = Packages(archive if archive and not is_release(archive) else "auto", [], cache).built(python["target"])
@@ -33,7 +40,9 @@ def install(variables: RunVariables) -> str:
 
 def _python(*arguments: str) -> str:
     """Run the controller's Python and return its output."""
-    done = subprocess.run([sys.executable, "-I", *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-I", *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    )
     if done.returncode:
         raise RaftError(f"the converter cannot be installed on the controller: {' '.join(done.stderr.split())}")
     return done.stdout

@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The inputs of a drill that come from the controller: a saved snapshot, the keys, and the version to rehearse an upgrade with."""
+"""The inputs of a drill that come from the controller: a saved snapshot, the keys, and the version to rehearse an
+upgrade with.
+"""
 
 from __future__ import annotations
 
@@ -27,31 +29,49 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import
 
 
 def local_snapshot(options: Values, before: int = 0) -> tuple[str, Selection | None]:
-    """Return the snapshot that the option `path` means, and how it was chosen if that is a directory. Raise RaftError if there is none."""
+    """Return the snapshot that the option `path` means, and how it was chosen if that is a directory.
+
+    Raise RaftError if there is none.
+    """
     path = options["path"]
     if os.path.isfile(path):
         return path, None
     if not os.path.isdir(path):
-        raise RaftError(f"there is no {path} on the controller. Save a snapshot with the playbook snapshot, or set holdfast_snapshot_file")
+        raise RaftError(
+            f"there is no {path} on the controller. Save a snapshot with the playbook snapshot, or set "
+            "holdfast_snapshot_file"
+        )
     sizes = {entry.name: entry.stat().st_size for entry in os.scandir(path) if entry.is_file()}
-    files = {**{name + CHECKSUM: 0 for name in sizes}, **sizes}  # The playbook snapshot gives a file its name only when it is complete.
-    selection = Selection.of(files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time(), before)
+    # The playbook snapshot gives a file its name only when it is complete.
+    files = {**{name + CHECKSUM: 0 for name in sizes}, **sizes}
+    selection = Selection.of(
+        files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time(), before
+    )
     return os.path.join(path, selection.name.file), selection
 
 
 def keys(loader: t.Any, options: Values) -> Values:
-    """Return the fields of an Order that hold keys. A failure is returned as `key_error`, because not every snapshot needs them."""
+    """Return the fields of an Order that hold keys.
+
+    A failure is returned as `key_error`, because not every snapshot needs them.
+    """
     try:
         file = options["shares_file"]
         vault_files.use_passwords(loader)
         shares = read_shares({"shares": None, "shares_file": file, "shares_command": options["shares_command"]})
-        return {"shares": list({share_bytes(share): share for share in shares}.values()), "seal_keys": _seal_keys(loader, options)}
+        return {
+            "shares": list({share_bytes(share): share for share in shares}.values()),
+            "seal_keys": _seal_keys(loader, options),
+        }
     except KeyStoreError as exc:
         return {"key_error": str(exc)}
 
 
 def _seal_keys(loader: t.Any, options: Values) -> dict[str, str]:
-    """Return the current and the previous static seal key by their IDs. The default ID is the one that the playbook build uses."""
+    """Return the current and the previous static seal key by their IDs.
+
+    The default ID is the one that the playbook build uses.
+    """
     seal, found = options["static_seal"], {}
     for name, path in zip(("current_key", "previous_key"), [*options["seal_key_files"], "", ""]):
         key = str(seal.get(name) or "")
@@ -80,18 +100,25 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
         if version and (version.product.name, version.number) == (server["product"], server["version"]):
             return "", []  # The routine drill needs no download.
         places = variables.text("holdfast_release_mirror"), variables.text("holdfast_release_key")
-        path = download.fetch(download.Source(path, options["package_checksum"], *places), server["processor"], options["archive_cache"])
+        path = download.fetch(
+            download.Source(path, options["package_checksum"], *places), server["processor"], options["archive_cache"]
+        )
     packages = Packages(path, options["extras"], options["archive_cache"])
     wanted, installation = packages.described(), server["installation"]
     product = wanted.release.server if wanted.release else HOLDFAST.name
     if product != server["product"]:
-        return "", [f"no upgrade was rehearsed, because the inventory names {product} and the host runs {server['product']}"]
-    if wanted.version in (server["version"], installation.partition("-")[2] if wanted.release else installation.partition("-cpython")[0]):
+        return "", [
+            f"no upgrade was rehearsed, because the inventory names {product} and the host runs {server['product']}"
+        ]
+    if wanted.version in (
+        server["version"],
+        installation.partition("-")[2] if wanted.release else installation.partition("-cpython")[0],
+    ):
         return "", []
     if wanted.release and wanted.release.processor != server["processor"]:
         raise Refused(
-            f"holdfast_release is for the processor {wanted.release.processor}, and this host has {server['processor']}. Set it to the "
-            "file for this host, as a host variable"
+            f"holdfast_release is for the processor {wanted.release.processor}, and this host has "
+            f"{server['processor']}. Set it to the file for this host, as a host variable"
         )
     if options["package_checksum"] and options["package"] != "auto":
         verify(path, options["package_checksum"])

@@ -4,8 +4,9 @@
 
 """Runs a module on the controller in a fork of the task's worker, instead of in a new Python process.
 
-Ansible normally packs a module with its libraries, starts Python and compiles them all, which takes half a second for every task. A fork
-has the libraries loaded already. It still isolates the module's environment, working directory, umask and output. See decision 35.
+Ansible normally packs a module with its libraries, starts Python and compiles them all, which takes half a second for
+every task. A fork has the libraries loaded already. It still isolates the module's environment, working directory,
+umask and output. See decision 35.
 """
 
 from __future__ import annotations
@@ -40,7 +41,8 @@ PACKAGES = {
 SWITCH = "HOLDFAST_FORK"
 JSON, CLEAN, UNSAFE = "ansible.module_utils.common.json", "ansible.vars.clean", "ansible.utils.unsafe_proxy"
 INTERNAL = "ansible.module_utils._internal"
-# The private and optional names that a fork needs. They are looked up late, so that a missing one only turns the fork off.
+# The private and optional names that a fork needs. They are looked up late, so that a missing one only turns the fork
+# off.
 NEEDED = [
     "os:memfd_create",
     "ansible.module_utils.basic:_ANSIBLE_ARGS",
@@ -54,7 +56,9 @@ if TYPED_RESULTS:
 else:
     NEEDED += [f"{JSON}:AnsibleJSONEncoder", f"{UNSAFE}:wrap_var"]
 if CORE >= (2, 21):
-    NEEDED += [f"ansible._internal._task:UnifiedTaskResult.{name}" for name in ("remove_internal_keys", "as_result_dict")]
+    NEEDED += [
+        f"ansible._internal._task:UnifiedTaskResult.{name}" for name in ("remove_internal_keys", "as_result_dict")
+    ]
 else:
     NEEDED += [f"{CLEAN}:remove_internal_keys"]
 
@@ -78,27 +82,40 @@ def _exists(name: str) -> bool:
 
 
 def fork_modules(action: ActionBase) -> None:
-    """Make `action` run its modules in forks, if that is possible. They must be meant for the controller's Python and user.
+    """Make `action` run its modules in forks, if that is possible.
 
-    This holds only for the action's current connection. If the action returns to its host's connection, modules run on that host again.
+    They must be meant for the controller's Python and user.
+
+    This holds only for the action's current connection. If the action returns to its host's connection, modules run on
+    that host again.
     """
     connection, usual = action._connection, action._execute_module
     use_local_tmp(action)
 
     def execute(*arguments: t.Any, **options: t.Any) -> t.Any:
-        return _execute_module(action, *arguments, **options) if action._connection is connection else usual(*arguments, **options)
+        return (
+            _execute_module(action, *arguments, **options)
+            if action._connection is connection
+            else usual(*arguments, **options)
+        )
 
     if can_fork() and not action._task.async_val:
         action._execute_module = execute
 
 
 def use_local_tmp(action: ActionBase) -> None:
-    """Keep the temporary files of a module on the controller below HOME. A container may lack the account's own home directory."""
+    """Keep the temporary files of a module on the controller below HOME.
+
+    A container may lack the account's own home directory.
+    """
     action._connection._remote_is_local = True
 
 
 def preload(*names: str) -> None:
-    """Import modules of this collection. Called in Ansible's main process, this saves every later task from compiling them."""
+    """Import modules of this collection.
+
+    Called in Ansible's main process, this saves every later task from compiling them.
+    """
     for name in names:
         importlib.import_module(f"{PACKAGES['holdfast.raft']}.{name}")
 
@@ -127,8 +144,13 @@ def _execute_module(
         return _decode(action, {"rc": status, "stdout": _text(output), "stderr": _text(errors)})
 
 
-def _run_and_exit(name: str, request: bytes, environment: Values, directory: str, streams: tuple[int, int]) -> t.NoReturn:
-    """Give the fork the surroundings of a module's own process, and run the module. This never returns to the worker's code."""
+def _run_and_exit(
+    name: str, request: bytes, environment: Values, directory: str, streams: tuple[int, int]
+) -> t.NoReturn:
+    """Give the fork the surroundings of a module's own process, and run the module.
+
+    This never returns to the worker's code.
+    """
     status = 1
     try:
         for number in (signal.SIGTERM, signal.SIGALRM):
@@ -163,7 +185,9 @@ def _run(name: str, request: bytes) -> None:
 def _encode(request: Values) -> bytes:
     ansible_json = sys.modules[JSON]
     if TYPED_RESULTS:
-        return json.dumps(request, cls=ansible_json.get_module_encoder(PROFILE, ansible_json.Direction.CONTROLLER_TO_MODULE)).encode()
+        return json.dumps(
+            request, cls=ansible_json.get_module_encoder(PROFILE, ansible_json.Direction.CONTROLLER_TO_MODULE)
+        ).encode()
     return json.dumps(request, cls=ansible_json.AnsibleJSONEncoder, vault_to_text=True).encode()
 
 

@@ -12,13 +12,15 @@ import typing as t
 # A Python that is too old cannot compile the module, unless Ansible's own check comes first.
 SYMPTOM = re.compile(r"(?m)^SyntaxError: |requires (a minimum of )?Python (version )?3\.\d+")
 ADVICE = (
-    "this host's Python is too old: install Python 3.8 or later (3.9 for ansible-core 2.20 or later), such as the package python3.12 on "
-    "RHEL 8, and name it in ansible_python_interpreter"
+    "this host's Python is too old: install Python 3.8 or later (3.9 for ansible-core 2.20 or later), such as the "
+    "package python3.12 on RHEL 8, and name it in ansible_python_interpreter"
 )
 
 
 def explain_old_python(result: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
-    """Return the result of `_execute_module` on a host, with one sentence in place of the traceback of a Python that is too old."""
+    """Return the result of `_execute_module` on a host, with one sentence in place of the traceback of a Python that is
+    too old.
+    """
     texts = (str(result.get(name) or "") for name in ("module_stderr", "module_stdout", "msg"))
     # A module that has run returns its invocation, and its message may quote another program.
     if result.get("failed") and "invocation" not in result and any(map(SYMPTOM.search, texts)):

@@ -4,9 +4,11 @@
 
 """A lock that lets only one playbook at a time change a cluster.
 
-The lock is a name that ansible-playbook binds in Linux's abstract socket namespace. It leaves no file behind, and the kernel releases it
-however the process ends. It covers only one machine or container, so AWX jobs also lock a file in the cluster's home.
-playbooks/tasks/gate.yml keeps runs on different machines from restarting servers at the same time, and `holder` identifies the run there.
+The lock is a name that ansible-playbook binds in Linux's abstract socket namespace. It leaves no file behind, and the
+kernel releases it however the process ends. It covers only one machine or container, so AWX jobs also lock a file in
+the cluster's home.
+playbooks/tasks/gate.yml keeps runs on different machines from restarting servers at the same time, and `holder`
+identifies the run there.
 """
 
 from __future__ import annotations
@@ -34,7 +36,9 @@ _held: dict[str, socket.socket | t.BinaryIO] = {}
 
 
 def _release() -> None:
-    """Close the locks in a forked worker, so that a worker that outlives a killed ansible-playbook does not hold them."""
+    """Close the locks in a forked worker, so that a worker that outlives a killed ansible-playbook does not hold
+    them.
+    """
     for held in _held.values():
         held.close()
 
@@ -49,7 +53,9 @@ def _name(cluster: str) -> str:
 
 
 def holder(cluster: str) -> str:
-    """Return an ID for this run as the holder of the cluster's lock, made of its machine or container and the name of the lock."""
+    """Return an ID for this run as the holder of the cluster's lock, made of its machine or container and the name of
+    the lock.
+    """
     with contextlib.suppress(OSError):
         return f"{socket.gethostname()}-{os.stat('/proc/self/ns/net').st_ino}-{_name(cluster)[:16]}"
     return f"{socket.gethostname()}-{_name(cluster)[:16]}"
@@ -94,7 +100,9 @@ def _lock_file(home: str) -> str:
         file.write((f"Job {job} of AWX" if job else f"A playbook on {socket.gethostname()}").encode())
     except OSError as exc:
         if os.access(home, os.W_OK):  # Otherwise this run cannot change the home.
-            Display().warning(f"{path} cannot be used as a lock ({exc.strerror}). Launch this cluster's jobs one after another")
+            Display().warning(
+                f"{path} cannot be used as a lock ({exc.strerror}). Launch this cluster's jobs one after another"
+            )
     return ""
 
 
@@ -111,5 +119,7 @@ def hold(cluster: str) -> None:
             Display().display(f"{other} is changing the cluster of {cluster}: waiting for it to finish.")
             announced = other
         if time.monotonic() > deadline:
-            raise AnsibleLookupError(f"another playbook is still changing the cluster of {cluster}; nothing was changed")
+            raise AnsibleLookupError(
+                f"another playbook is still changing the cluster of {cluster}; nothing was changed"
+            )
         time.sleep(POLL_INTERVAL_S)

@@ -4,7 +4,8 @@
 
 """Installation of system packages on an action's host.
 
-apt-get and dnf run as commands. Ansible's modules need their Python bindings, which RHEL 8 has only for a Python that is too old.
+apt-get and dnf run as commands. Ansible's modules need their Python bindings, which RHEL 8 has only for a Python that
+is too old.
 """
 
 from __future__ import annotations
@@ -24,13 +25,16 @@ elif command -v dnf >/dev/null; then {{dnf}}
 else exit {OTHER_MANAGER}; fi"""
 # One broken repository fails the update, although the package may come from another.
 INSTALL = SCRIPT.format(
-    apt='apt-get -qq update; apt-get -qq -y -o DPkg::Lock::Timeout=60 --no-remove install "$1"', dnf='dnf -q -y install "$1"'
+    apt='apt-get -qq update; apt-get -qq -y -o DPkg::Lock::Timeout=60 --no-remove install "$1"',
+    dnf='dnf -q -y install "$1"',
 )
 # apt's lists are empty on a new host, and an update would be a change.
 SEARCH = SCRIPT.format(apt=f"exit {OTHER_MANAGER}", dnf='dnf -q list "$1"')
 SOURCES = {
-    "rclone": "On RHEL and its relatives, rclone comes from EPEL, so enable that repository. Where there is no EPEL, as on Amazon Linux "
-    "2023, copy rclone's own binary to /usr/bin. Then run again"
+    "rclone": (
+        "On RHEL and its relatives, rclone comes from EPEL, so enable that repository. Where there is no EPEL, as on "
+        "Amazon Linux 2023, copy rclone's own binary to /usr/bin. Then run again"
+    )
 }
 ADVICE = "Install it, and run again"
 
@@ -61,8 +65,13 @@ def install_package(action: ActionBase, task_vars: t.Mapping[str, t.Any], name: 
 
 
 def _run(action: ActionBase, script: str, name: str) -> tuple[int, str]:
-    """Run a script with the task's environment, which may name a proxy. Return its status and the end of its error output."""
-    command = f"{action._compute_environment_string()} {shlex.join(['/bin/sh', '-c', script, 'sh', name])} </dev/null 2>&1"
+    """Run a script with the task's environment, which may name a proxy.
+
+    Return its status and the end of its error output.
+    """
+    command = (
+        f"{action._compute_environment_string()} {shlex.join(['/bin/sh', '-c', script, 'sh', name])} </dev/null 2>&1"
+    )
     done = action._low_level_execute_command(command.strip())
     lines = (done["stdout"].strip() or done["stderr"].strip()).splitlines()
     return done["rc"], " ".join(lines[-2:]).rstrip(".")

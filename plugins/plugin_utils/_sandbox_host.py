@@ -4,7 +4,8 @@
 
 """The host on which an action plugin opens a snapshot in a sandbox.
 
-Ansible writes a module's arguments into a file on the host. So a module only inspects the host, and the keys go to a program's input.
+Ansible writes a module's arguments into a file on the host. So a module only inspects the host, and the keys go to a
+program's input.
 """
 
 from __future__ import annotations
@@ -32,7 +33,10 @@ PACKAGES = {"bwrap": "bubblewrap", "rclone": "rclone"}
 
 
 class SandboxHost:
-    """The host of an action. `server` is the result of the module raft_drill for `arguments`. Raises Refused if that fails."""
+    """The host of an action.
+
+    `server` is the result of the module raft_drill for `arguments`. Raises Refused if that fails.
+    """
 
     def __init__(self, action: ActionBase, task_vars: Values, **arguments: object) -> None:
         self._action, self._task_vars = action, task_vars
@@ -51,7 +55,10 @@ class SandboxHost:
         self._action._remove_tmp_path(self._action._connection._shell.tmpdir)
 
     def require(self, *programs: str, check_mode: bool) -> bool:
-        """Install the programs that are missing, and return whether there were any. In check mode, raise Refused instead."""
+        """Install the programs that are missing, and return whether there were any.
+
+        In check mode, raise Refused instead.
+        """
         for package in self.lacks(*programs):
             if check_mode:
                 name = self._task_vars["inventory_hostname"]
@@ -85,7 +92,10 @@ def _mapped(path: str, stack: contextlib.ExitStack) -> mmap.mmap | bytes:
 
 
 def _end_with_the_playbook(parent: int) -> None:
-    """End this worker process when ansible-playbook has been killed. That closes the connection, which ends the drill."""
+    """End this worker process when ansible-playbook has been killed.
+
+    That closes the connection, which ends the drill.
+    """
     while os.getppid() == parent:
         time.sleep(host.HEARTBEAT_S)
     os._exit(1)

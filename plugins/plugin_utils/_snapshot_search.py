@@ -22,11 +22,17 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
 
-ALTERNATIVE = "Restore it into a separate cluster with the same seal, and copy the secrets from there (see docs/recover-secrets.md)"
+ALTERNATIVE = (
+    "Restore it into a separate cluster with the same seal, and copy the secrets from there (see "
+    "docs/recover-secrets.md)"
+)
 
 
 class Snapshot(t.NamedTuple):
-    """A snapshot that was tried. If it could not be read, `error` says why. `older` names the earlier ones, newest first."""
+    """A snapshot that was tried.
+
+    If it could not be read, `error` says why. `older` names the earlier ones, newest first.
+    """
 
     file: str
     made: int = 0
@@ -39,10 +45,13 @@ class Snapshot(t.NamedTuple):
         return self.file + (time.strftime(" of %Y-%m-%d %H:%M:%S UTC", time.gmtime(self.made)) if self.made else "")
 
 
-Open = t.Callable[[str, t.Sequence[str]], Snapshot]  # Takes a snapshot's name, or "" for the first one, and the items to read.
+# Takes a snapshot's name, or "" for the first one, and the items to read.
+Open = t.Callable[[str, t.Sequence[str]], Snapshot]
 
 
-def search(open_snapshot: Open, items: t.Sequence[str], limit: int, warn: t.Callable[[str], None]) -> dict[str, Snapshot]:
+def search(
+    open_snapshot: Open, items: t.Sequence[str], limit: int, warn: t.Callable[[str], None]
+) -> dict[str, Snapshot]:
     """Return the newest snapshot that has each item. Raise RaftError if `limit` snapshots do not have them all.
 
     An empty mount counts only if no snapshot has secrets in it, because it may have been mounted again after the loss.
@@ -76,7 +85,11 @@ def search(open_snapshot: Open, items: t.Sequence[str], limit: int, warn: t.Call
     if not tried:
         raise RaftError(obstacle or "all stored snapshots are damaged")
     if lacking := [f"{item} ({hint})" if hint else item for item, hint in hints.items() if item not in chosen]:
-        place = f"{tried[0]} does not have" if len(tried) == 1 else f"none of {len(tried)} snapshots, back to {tried[-1]}, has"
+        place = (
+            f"{tried[0]} does not have"
+            if len(tried) == 1
+            else f"none of {len(tried)} snapshots, back to {tried[-1]}, has"
+        )
         raise RaftError(". ".join(filter(None, [f"{place} {', '.join(lacking)}", obstacle])))
     if obstacle:
         warn(f"no snapshot that was read has secrets in {', '.join(hints)}. {obstacle}")
@@ -103,7 +116,9 @@ class Opener:
                 found = self._run(file, os.path.basename(path) or options["snapshot"], items)
         except ArchiveError as exc:
             found = {"verdict": FAILED, "file": os.path.basename(path), "reason": str(exc), "damaged": True}
-        snapshot = Snapshot(found["file"], found.get("made", 0), selection.older if selection else found.get("older", ()))
+        snapshot = Snapshot(
+            found["file"], found.get("made", 0), selection.older if selection else found.get("older", ())
+        )
         if found["verdict"] == PASSED:
             return snapshot._replace(items=found["result"])
         advice = f". {ALTERNATIVE}" if found["verdict"] == ARCHIVE_ONLY else ""

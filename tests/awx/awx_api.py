@@ -27,7 +27,9 @@ class Awx:
 
     def call(self, method: str, path: str, /, **body: t.Any) -> t.Any:
         """Send a request that must succeed, and return its response."""
-        response = requests.request(method, self.url + path, json=body, headers={"Authorization": f"Bearer {self.token}"}, timeout=120)
+        response = requests.request(
+            method, self.url + path, json=body, headers={"Authorization": f"Bearer {self.token}"}, timeout=120
+        )
         assert response.ok, f"{method} {path}: {response.text}"
         return response.json() if response.content else None
 
@@ -44,13 +46,21 @@ class Awx:
     def add_credential(self, name: str, kind: str = "Machine", **inputs: str) -> Item:
         """Create a credential in the organization Default."""
         organization, credential_type = self.named("organizations")["Default"], self.named("credential_types")[kind]
-        return self.add("credentials", name=name, organization=organization["id"], credential_type=credential_type["id"], inputs=inputs)
+        return self.add(
+            "credentials",
+            name=name,
+            organization=organization["id"],
+            credential_type=credential_type["id"],
+            inputs=inputs,
+        )
 
     @contextlib.contextmanager
     def cleaned(self) -> t.Iterator[None]:
         """Delete the objects that are created within the context. Refuse an AWX that is in use."""
         used = set(self.named("projects")) - {"Demo Project"}
-        assert not used, f"This AWX has the projects {sorted(used)}. The tests delete objects, so give them an unused AWX"
+        assert not used, (
+            f"This AWX has the projects {sorted(used)}. The tests delete objects, so give them an unused AWX"
+        )
         before = {kind: self.named(kind) for kind in CREATED.split()}
         try:
             yield

@@ -45,7 +45,9 @@ class StandIn:
             def _serve(self) -> None:
                 raw = self.rfile.read(int(self.headers.get("Content-Length") or 0))
                 parts = urlsplit(self.path)
-                status, body = stand_in.answer(self.command, parts.path, dict(parse_qsl(parts.query)), json.loads(raw or b"{}"))
+                status, body = stand_in.answer(
+                    self.command, parts.path, dict(parse_qsl(parts.query)), json.loads(raw or b"{}")
+                )
                 content = b"" if body is None else json.dumps(body).encode()
                 self.send_response(status)
                 self.send_header("Content-Type", "application/json")
@@ -66,8 +68,19 @@ class StandIn:
         """Create and return an object."""
         number = next(self._numbers)
         place = f"{PREFIX}{kind}/{number}/"
-        item = {"id": number, "url": place, "type": LAUNCHED.get(kind, kind), "summary_fields": {}, "scm_revision": "", **fields}
-        item = {**DEFAULTS.get(kind, {}), **item, "related": {name: f"{place}{name}/" for name in ("survey_spec", "update")}}
+        item = {
+            "id": number,
+            "url": place,
+            "type": LAUNCHED.get(kind, kind),
+            "summary_fields": {},
+            "scm_revision": "",
+            **fields,
+        }
+        item = {
+            **DEFAULTS.get(kind, {}),
+            **item,
+            "related": {name: f"{place}{name}/" for name in ("survey_spec", "update")},
+        }
         if kind == "credentials":
             item["kind"] = self.items["credential_types"][item["credential_type"]].get("namespace")
         if kind == "job_templates":
@@ -88,14 +101,18 @@ class StandIn:
                 del self.items[kind][item["id"]]
                 return 204, None
             if method == "PATCH":
-                item.update({name: value for name, value in body.items() if name in item})  # AWX also ignores unknown fields.
+                # AWX also ignores unknown fields.
+                item.update({name: value for name, value in body.items() if name in item})
             return 200, shown(item)
         if rest[1] in LISTS.get(kind, ()):
             return self._associate(method, item, rest[1], body)
         return self._act(method, item, rest[1], body)
 
     def _create(self, kind: str, body: Item) -> tuple[int, t.Any]:
-        if kind == "job_templates" and body["playbook"] not in self.related[f"{PREFIX}projects/{body['project']}/playbooks/"]:
+        if (
+            kind == "job_templates"
+            and body["playbook"] not in self.related[f"{PREFIX}projects/{body['project']}/playbooks/"]
+        ):
             return 400, {"playbook": ["Playbook not found for project."]}
         return 201, self.add(kind, **body)
 
@@ -109,7 +126,9 @@ class StandIn:
         if action == "update":
             self.related[f"{item['url']}playbooks/"] = list(self.playbooks)
             times = {"started": "now", "finished": "now", "elapsed": 0}
-            return 202, self.add("project_updates", status="successful", failed=False, event_processing_finished=True, **times)
+            return 202, self.add(
+                "project_updates", status="successful", failed=False, event_processing_finished=True, **times
+            )
         if action == "create_approval_template":
             made = self.add("workflow_approval_templates", **{"name": body["name"], "timeout": body.get("timeout", 0)})
             item["unified_job_template"], item["related"]["unified_job_template"] = made["id"], made["url"]
@@ -139,7 +158,9 @@ class StandIn:
 
 def matches(item: Item, query: dict[str, str]) -> bool:
     """Return whether the object passes all plain filters of the query, and one of those that start with `or__`."""
-    alternatives = [matches(item, {name.removeprefix("or__"): value}) for name, value in query.items() if name.startswith("or__")]
+    alternatives = [
+        matches(item, {name.removeprefix("or__"): value}) for name, value in query.items() if name.startswith("or__")
+    ]
     return any(alternatives or [True]) and all(
         item["name"].startswith(value) if name == "name__startswith" else str(item.get(name)) == value
         for name, value in query.items()

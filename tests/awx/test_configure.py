@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of awx/configure.yml with the real awx.awx modules. `make gates` installs the modules from the `ansible` package.
+"""Tests of awx/configure.yml with the real awx.awx modules.
 
-They use a fake AWX, unless HOLDFAST_AWX_URL and HOLDFAST_AWX_TOKEN name a real one that nobody else uses. HOLDFAST_AWX_REPOSITORY is then a
-repository with the contents of awx/.
+`make gates` installs the modules from the `ansible` package.
+
+They use a fake AWX, unless HOLDFAST_AWX_URL and HOLDFAST_AWX_TOKEN name a real one that nobody else uses.
+HOLDFAST_AWX_REPOSITORY is then a repository with the contents of awx/.
 """
 
 from __future__ import annotations
@@ -23,7 +25,9 @@ from stand_in import Item, StandIn
 PROJECT = pathlib.Path(__file__).resolve().parents[2] / "awx"
 PLACE = os.environ.get("HOLDFAST_AWX_COLLECTIONS", "")
 REPOSITORY = os.environ.get("HOLDFAST_AWX_REPOSITORY", "https://git.example/holdfast.git")
-TEMPLATES = {template["name"] for template in yaml.safe_load((PROJECT / "job_templates.yml").read_text())["controller_templates"]}
+TEMPLATES = {
+    template["name"] for template in yaml.safe_load((PROJECT / "job_templates.yml").read_text())["controller_templates"]
+}
 OWN_CREDENTIALS = {"holdfast hosts", "holdfast cluster"}
 IMAGE = "registry.example/holdfast-ee:1"
 
@@ -64,7 +68,10 @@ def awx(fake: StandIn) -> t.Iterator[Awx]:
 def configure(awx: Awx, home: pathlib.Path, **settings: t.Any) -> Run:
     """Run the playbook with the variables holdfast_awx_SETTING. Log in with a password if `awx` has no token."""
     program = pathlib.Path(sys.executable).parent / "ansible-playbook"
-    given = {f"holdfast_awx_{name}": value for name, value in {"repository": REPOSITORY, "notify": ["mail"], **settings}.items()}
+    given = {
+        f"holdfast_awx_{name}": value
+        for name, value in {"repository": REPOSITORY, "notify": ["mail"], **settings}.items()
+    }
     environment = {
         **{name: value for name, value in os.environ.items() if not name.startswith(("CONTROLLER_", "TOWER_"))},
         "ANSIBLE_COLLECTIONS_PATH": PLACE,
@@ -72,13 +79,21 @@ def configure(awx: Awx, home: pathlib.Path, **settings: t.Any) -> Run:
         "ANSIBLE_NOCOLOR": "1",
         "ANSIBLE_PIPELINING": "1",
         "CONTROLLER_HOST": awx.url,
-        **({"CONTROLLER_OAUTH_TOKEN": awx.token} if awx.token else {"CONTROLLER_USERNAME": "ada", "CONTROLLER_PASSWORD": "planted-word"}),
+        **(
+            {"CONTROLLER_OAUTH_TOKEN": awx.token}
+            if awx.token
+            else {"CONTROLLER_USERNAME": "ada", "CONTROLLER_PASSWORD": "planted-word"}
+        ),
     }
     command = [str(program), "-i", "localhost,", str(PROJECT / "configure.yml"), "-e", json.dumps(given)]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+    done = subprocess.run(
+        command, env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     assert "planted" not in done.stdout + done.stderr
-    return Run(re.findall(r"(?m)^changed: .*", done.stdout), set(re.findall(r"\(item=(\w+)\) =>\W+msg\W+WARNING", done.stdout)))
+    return Run(
+        re.findall(r"(?m)^changed: .*", done.stdout), set(re.findall(r"\(item=(\w+)\) =>\W+msg\W+WARNING", done.stdout))
+    )
 
 
 def first_question(awx: Awx, template: Item) -> str:
@@ -111,9 +126,17 @@ def check_workflows(awx: Awx) -> None:
     assert len(workflows) == 3
     assert first_question(awx, workflows["holdfast - recover quorum with approval"]) == "holdfast_remove"
     assert first_question(awx, workflows["holdfast - migrate with approval"]) == "holdfast_migrate_from"
-    assert list(awx.named("notification_templates_approvals", workflows["holdfast - upgrade with approval"])) == ["mail"]
+    assert list(awx.named("notification_templates_approvals", workflows["holdfast - upgrade with approval"])) == [
+        "mail"
+    ]
     nodes = awx.named("workflow_job_template_nodes")
-    links = {"snapshot": "drill", "drill": "approval", "approval": "upgrade", "decision": "recovery", "consent": "migration"}
+    links = {
+        "snapshot": "drill",
+        "drill": "approval",
+        "approval": "upgrade",
+        "decision": "recovery",
+        "consent": "migration",
+    }
     for step, following in links.items():
         assert list(awx.named("success_nodes", nodes[step])) == [following]
 
@@ -145,7 +168,10 @@ def test_one_run_creates_all_objects(awx: Awx, tmp_path: pathlib.Path) -> None:
     pod = yaml.safe_load(group["pod_spec_override"])["spec"]
     assert group["is_container_group"]
     assert pod["volumes"] == [{"name": "holdfast", "persistentVolumeClaim": {"claimName": "keys"}}]
-    assert f"holdfast_home: {pod['containers'][0]['volumeMounts'][0]['mountPath']}/" in (PROJECT / "inventory.example.yml").read_text()
+    assert (
+        f"holdfast_home: {pod['containers'][0]['volumeMounts'][0]['mountPath']}/"
+        in (PROJECT / "inventory.example.yml").read_text()
+    )
 
     added = awx.add_credential("added", "Vault", vault_password="planted", vault_id="other")
     awx.call("POST", f"{build['url']}credentials/", id=added["id"])
@@ -193,7 +219,9 @@ def test_completes_an_older_setup(fake: StandIn, tmp_path: pathlib.Path) -> None
     assert configure(awx, tmp_path, notify=[]).warnings == {"image", "volume", "notifications", "playbooks"}
     assert list(awx.named("schedules")) == ["holdfast - a drill every night"]
     build = awx.named("job_templates")["holdfast - build"]
-    awx.call("POST", f"{build['url']}credentials/", id=awx.named("credentials")["holdfast hosts"]["id"], disassociate=True)
+    awx.call(
+        "POST", f"{build['url']}credentials/", id=awx.named("credentials")["holdfast hosts"]["id"], disassociate=True
+    )
     awx.call("POST", f"{build['url']}credentials/", id=awx.add_credential("other hosts")["id"])
 
     fake.playbooks = current

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fixtures for testing third-party clients against real servers. `make gates GATE=clients` installs the clients and passes their paths."""
+"""Fixtures for testing third-party clients against real servers.
+
+`make gates GATE=clients` installs the clients and passes their paths.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,10 @@ from tests.client.ways import WAYS, Cluster, Way, filled, fresh
 @pytest.fixture(scope="module")
 def three(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Cluster]:
     """Provide a cluster that all tests in a file share, without resetting it between them."""
-    settings = {"unsafe_allow_api_audit_creation": True, "telemetry": {"prometheus_retention_time": "1h", "disable_hostname": True}}
+    settings = {
+        "unsafe_allow_api_audit_creation": True,
+        "telemetry": {"prometheus_retention_time": "1h", "disable_hostname": True},
+    }
     with filled(tmp_path_factory.mktemp("cluster"), **settings) as found:
         yield found
 
@@ -43,5 +49,7 @@ def pki(three: Cluster) -> str:
     path, root = fresh(), three.root()
     root.sys.enable_secrets_engine("pki", path)
     root.write_data(f"{path}/root/generate/internal", data={"common_name": "Root", "key_type": "ec"})
-    root.write_data(f"{path}/roles/web", data={"allowed_domains": "example.com", "allow_subdomains": True, "key_type": "ec"})
+    root.write_data(
+        f"{path}/roles/web", data={"allowed_domains": "example.com", "allow_subdomains": True, "key_type": "ec"}
+    )
     return path

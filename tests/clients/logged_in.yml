@@ -69,12 +69,15 @@
       ansible.builtin.set_fact:
         looked_up:
           login: "{{ lookup('community.hashi_vault.vault_login', **method.login) }}"
-          hashi_vault: "{{ lookup('community.hashi_vault.hashi_vault', 'secret/data/' ~ team ~ '/db:password', **method.login) }}"
+          hashi_vault: >-
+            {{ lookup('community.hashi_vault.hashi_vault', 'secret/data/' ~ team ~ '/db:password', **method.login) }}
           kv2: "{{ lookup('community.hashi_vault.vault_kv2_get', team ~ '/db', **method.login) }}"
           read: "{{ lookup('community.hashi_vault.vault_read', 'secret/metadata/' ~ key, **method.login) }}"
           list: "{{ lookup('community.hashi_vault.vault_list', 'secret/metadata/' ~ team, **method.login) }}"
           token: "{{ lookup('community.hashi_vault.vault_token_create', ttl='5m', wrap_ttl='3m', **method.login) }}"
-          wrap: "{{ lookup('community.hashi_vault.vault_write', 'sys/wrapping/wrap', data={'a': 'b'}, wrap_ttl='1m', **method.login) }}"
+          wrap: >-
+            {{ lookup('community.hashi_vault.vault_write', 'sys/wrapping/wrap', data={'a': 'b'}, wrap_ttl='1m',
+            **method.login) }}
 
     - name: Unwrap what is wrapped
       community.hashi_vault.vault_write:

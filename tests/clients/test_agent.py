@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that `vault agent` logs in with AppRole, renews its token and renders a secret to a file, even when servers fail."""
+"""Tests that `vault agent` logs in with AppRole, renews its token and renders a secret to a file, even when servers
+fail.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +57,9 @@ template {
 
 
 @contextlib.contextmanager
-def agent(way: Way, environment: dict[str, str], login: dict[str, str], method: str = "", template: str = "") -> t.Iterator[None]:
+def agent(
+    way: Way, environment: dict[str, str], login: dict[str, str], method: str = "", template: str = ""
+) -> t.Iterator[None]:
     """Run an agent in its home directory. It writes its token to the file `token`, and a wrapped copy to `wrapped`."""
     home = pathlib.Path(environment["HOME"])
     for name, value in login.items():
@@ -64,7 +68,9 @@ def agent(way: Way, environment: dict[str, str], login: dict[str, str], method: 
     server = way.cluster.standbys()[0] if way.name == "failover" else way.first
     (home / "agent.hcl").write_text(CONFIGURATION % (server.address, method) + template)
     with (home / "log").open("wb") as log:
-        process = subprocess.Popen([PROGRAM, "agent", "-config=agent.hcl"], cwd=home, env=environment, stdout=log, stderr=log)
+        process = subprocess.Popen(
+            [PROGRAM, "agent", "-config=agent.hcl"], cwd=home, env=environment, stdout=log, stderr=log
+        )
     try:
         yield
         assert process.poll() is None
@@ -137,7 +143,11 @@ def test_the_agent_renews_certificates(way: Way, environment: dict[str, str], pk
         text(home / "secret")
         server = way.then()
         before = {name: text(home / name) for name in functions}
-        wait_for(lambda: all(text(home / name) != before[name] for name in functions), "both certificates are renewed", PATIENCE)
+        wait_for(
+            lambda: all(text(home / name) != before[name] for name in functions),
+            "both certificates are renewed",
+            PATIENCE,
+        )
         ca = x509.load_pem_x509_certificate(server.get(f"{pki}/cert/ca").data["certificate"].encode())
         for name in functions:
             x509.load_pem_x509_certificate(text(home / name).encode()).verify_directly_issued_by(ca)

@@ -16,7 +16,9 @@ from tests.client.ways import SECRET, Cluster, Way, fresh, role, user
 from tests.integration.harness import Server
 
 PROGRAM = os.environ.get("BAO_BIN") or os.environ.get("VAULT_BIN", "")
-pytestmark = pytest.mark.skipif(not PROGRAM, reason="neither BAO_BIN nor VAULT_BIN names the program of an OpenBao or a Vault")
+pytestmark = pytest.mark.skipif(
+    not PROGRAM, reason="neither BAO_BIN nor VAULT_BIN names the program of an OpenBao or a Vault"
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,7 +34,9 @@ class Shell:
         environment = {**self.environment, "VAULT_ADDR": self.server.address, "VAULT_DISABLE_REDIRECTS": "true"}
         environment.update({"VAULT_TOKEN": self.token} if self.token else {})
         command = [*self.program, *line.split()]
-        return subprocess.run(command, env=environment, input=stdin, capture_output=True, text=True, timeout=120, check=False)
+        return subprocess.run(
+            command, env=environment, input=stdin, capture_output=True, text=True, timeout=120, check=False
+        )
 
     def __call__(self, line: str, stdin: str = "") -> str:
         """Run a command that must succeed, and return its output."""
@@ -80,7 +84,9 @@ def test_approle_with_a_wrapped_secret_id(way: Way, environment: dict[str, str])
 
     server = way.then()
     admin, machine = Shell(environment, server, way.cluster.token), Shell(environment, server)
-    assert machine(f"write -field=creation_path sys/wrapping/lookup token={wrapped}") == f"auth/{path}/role/web/secret-id"
+    assert (
+        machine(f"write -field=creation_path sys/wrapping/lookup token={wrapped}") == f"auth/{path}/role/web/secret-id"
+    )
     secret_id = machine(f"unwrap -field=secret_id {wrapped}")
     assert "wrapping token is not valid or does not exist" in machine.refused(f"unwrap {wrapped}")
     assert len(json.loads(admin(f"list -format=json auth/{path}/role/web/secret-id"))) == 1
@@ -90,7 +96,9 @@ def test_approle_with_a_wrapped_secret_id(way: Way, environment: dict[str, str])
     assert json.loads(admin(f"unwrap -format=json {read}"))["data"]["data"] == SECRET
 
 
-def test_an_audit_device_logs_requests_with_hashed_secrets(way: Way, environment: dict[str, str], tmp_path: pathlib.Path) -> None:
+def test_an_audit_device_logs_requests_with_hashed_secrets(
+    way: Way, environment: dict[str, str], tmp_path: pathlib.Path
+) -> None:
     path, log, admin = fresh(), tmp_path / "audit.log", Shell(environment, way.first, way.cluster.token)
     admin(f"audit enable -path={path} file file_path={log}")
 
@@ -100,7 +108,9 @@ def test_an_audit_device_logs_requests_with_hashed_secrets(way: Way, environment
     admin("kv get secret/app")
     admin("unwrap " + admin("read -wrap-ttl=1m -field=wrapping_token secret/data/app"))
     entries = [json.loads(line) for line in log.read_text().splitlines()]
-    read = next(entry for entry in entries if (entry["type"], entry["request"].get("path")) == ("response", "secret/data/app"))
+    read = next(
+        entry for entry in entries if (entry["type"], entry["request"].get("path")) == ("response", "secret/data/app")
+    )
     assert read["response"]["data"]["data"] == {"password": hashed}
     assert any(entry["request"].get("path") == "sys/wrapping/unwrap" for entry in entries)
     assert SECRET["password"] not in log.read_text()
@@ -114,7 +124,9 @@ def test_metrics_are_readable_only_with_a_token(way: Way, environment: dict[str,
     admin = Shell(environment, server, way.cluster.token)
     gauges = json.loads(admin("read -format=json sys/metrics"))["data"]["Gauges"]
     assert any(gauge["Name"].startswith("vault.") for gauge in gauges)
-    assert re.search(r"(?m)^vault_core_unsealed(\{.*\})? 1(\.0)?$", admin("read -format=raw sys/metrics format=prometheus"))
+    assert re.search(
+        r"(?m)^vault_core_unsealed(\{.*\})? 1(\.0)?$", admin("read -format=raw sys/metrics format=prometheus")
+    )
     assert "Code: 403" in Shell(environment, server).refused("read sys/metrics")
 
 
@@ -147,14 +159,22 @@ def test_holdfast_prints_what_bao_prints(three: Cluster, environment: dict[str, 
         expected, found = shapes(*lines)
         assert found == expected
     for path in ("secret/data/app", "sys/policies/acl?list=true"):
-        tokens = [three.leader().get(path, headers={"X-Vault-Wrap-TTL": "1m"}).json["wrap_info"]["token"] for _turn in range(2)]
+        tokens = [
+            three.leader().get(path, headers={"X-Vault-Wrap-TTL": "1m"}).json["wrap_info"]["token"]
+            for _turn in range(2)
+        ]
         assert ours(f"unwrap {tokens[0]}") == theirs(f"unwrap {tokens[1]}")
 
 
 def test_holdfast_handles_the_engines_as_bao_does(three: Cluster, environment: dict[str, str], pki: str) -> None:
     theirs = Shell(environment, three.standbys()[0], three.token)
     ours = dataclasses.replace(theirs, program=(sys.executable, "-m", "holdfast"))
-    for line in ("secrets enable ssh", "write ssh/config/ca key_type=ed25519", "secrets enable transit", "write -f transit/keys/a"):
+    for line in (
+        "secrets enable ssh",
+        "write ssh/config/ca key_type=ed25519",
+        "secrets enable transit",
+        "write -f transit/keys/a",
+    ):
         ours(line)
     serial = ours(f"write -field=serial_number {pki}/issue/web common_name=a.example.com ttl=1h")
     for line in (

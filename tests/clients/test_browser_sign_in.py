@@ -25,7 +25,9 @@ def browser() -> t.Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def standby(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Server]:
-    """Provide a standby of a cluster in which only the provider's group staff gives access, and only to one's own folder."""
+    """Provide a standby of a cluster in which only the provider's group staff gives access, and only to one's own
+    folder.
+    """
     with cluster_with_ui(tmp_path_factory.mktemp("cluster"), 3) as cluster:
         leader = cluster.leader()
         server = min(cluster.running(), key=lambda one: one is leader)
@@ -36,10 +38,17 @@ def standby(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> t.Ite
             write(server, "auth/corp/sso/config", oidc_discovery_url=provider.issuer, default_role="staff", **client)
             role = {"user_claim": "sub", "oidc_scopes": ["groups"], "groups_claim": "groups", "token_ttl": "8h"}
             write(server, "auth/corp/sso/role/staff", allowed_redirect_uris=[callback], **role)
-            write(server, "auth/corp/sso/role/shell", allowed_redirect_uris=["http://localhost:8250/oidc/callback"], **role)
+            write(
+                server,
+                "auth/corp/sso/role/shell",
+                allowed_redirect_uris=["http://localhost:8250/oidc/callback"],
+                **role,
+            )
             accessor = server.get("sys/auth").data["corp/sso/"]["accessor"]
             write(server, "sys/policies/acl/own-folder", policy=OWN_FOLDER % accessor)
-            group = write(server, "identity/group", name="staff", type="external", policies=["own-folder"])["data"]["id"]
+            group = write(server, "identity/group", name="staff", type="external", policies=["own-folder"])["data"][
+                "id"
+            ]
             write(server, "identity/group-alias", name="staff", mount_accessor=accessor, canonical_id=group)
             yield server
 
@@ -86,4 +95,6 @@ def test_a_failed_sign_in_says_why(browser: Browser, standby: Server) -> None:
         page.get_by_text("Options").click()
         page.get_by_label("Role").fill("shell")
         press(page, "Continue to your provider")
-        expect(page.get_by_role("alert").last).to_contain_text(f"Add {standby.address}/ui/vault/auth/corp/sso/oidc/callback to its")
+        expect(page.get_by_role("alert").last).to_contain_text(
+            f"Add {standby.address}/ui/vault/auth/corp/sso/oidc/callback to its"
+        )

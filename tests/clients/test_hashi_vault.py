@@ -14,12 +14,16 @@ from tests.client.ways import Way
 from tests.integration.harness import Server
 
 COLLECTIONS = os.environ.get("HOLDFAST_CLIENT_COLLECTIONS", "")
-pytestmark = pytest.mark.skipif(not COLLECTIONS, reason="no HOLDFAST_CLIENT_COLLECTIONS names a folder with community.hashi_vault")
+pytestmark = pytest.mark.skipif(
+    not COLLECTIONS, reason="no HOLDFAST_CLIENT_COLLECTIONS names a folder with community.hashi_vault"
+)
 
 
 def test_the_modules_and_lookups_work_in_a_playbook(way: Way, environment: dict[str, str], pki: str) -> None:
     home = environment["HOME"]
-    variables = json.dumps({"team": pki, "home": home, "ansible_remote_tmp": home, "ansible_python_interpreter": sys.executable})
+    variables = json.dumps(
+        {"team": pki, "home": home, "ansible_remote_tmp": home, "ansible_python_interpreter": sys.executable}
+    )
 
     def play(playbook: str, server: Server, **more: str) -> None:
         command = [

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A runner for hvac's unmodified integration tests, from the checkout of version 2.4.0 in HVAC_SOURCE.
 
-For each class, they start an in-memory server by running `vault`, which hvac_suite/vault provides. Tests that need no unseal keys run
-again through a standby of a three-server cluster. hvac_suite/failing.yml lists the expected failures.
+For each class, they start an in-memory server by running `vault`, which hvac_suite/vault provides. Tests that need no
+unseal keys run again through a standby of a three-server cluster. hvac_suite/failing.yml lists the expected failures.
 """
 
 from __future__ import annotations
@@ -45,9 +45,12 @@ def outcomes(report: pathlib.Path) -> dict[str, str]:
     found: dict[str, str] = {}
     for case in ElementTree.parse(report).iter("testcase"):
         if case.find("skipped") is None:
-            group = case.attrib["classname"].replace("test_ssh.TestPki", "TestSsh")  # hvac has two classes of this name.
+            # hvac has two classes of this name.
+            group = case.attrib["classname"].replace("test_ssh.TestPki", "TestSsh")
             name = f"{group.rpartition('.')[2]}.{case.attrib['name']}"
-            found[name] = found.get(name, "") + "".join(part.text or "failed" for part in case if part.tag in ("failure", "error"))
+            found[name] = found.get(name, "") + "".join(
+                part.text or "failed" for part in case if part.tag in ("failure", "error")
+            )
     return found
 
 
@@ -64,7 +67,16 @@ def run(environment: dict[str, str], tmp_path: pathlib.Path) -> t.Iterator[Run]:
 
     def one(file: str, *options: str, **more: str) -> None:
         done = subprocess.run(
-            [PYTHON, "-m", "pytest", "-q", "--tb=short", "--junitxml=report.xml", *options, f"tests/integration_tests/{file}"],
+            [
+                PYTHON,
+                "-m",
+                "pytest",
+                "-q",
+                "--tb=short",
+                "--junitxml=report.xml",
+                *options,
+                f"tests/integration_tests/{file}",
+            ],
             cwd=tmp_path,
             env={
                 **environment,
@@ -84,7 +96,9 @@ def run(environment: dict[str, str], tmp_path: pathlib.Path) -> t.Iterator[Run]:
         assert found, "all were skipped"
         failed = {name: why for name, why in found.items() if why and name not in FAILING}
         assert not failed, "\n\n".join(f"{name}\n{why}" for name, why in failed.items())
-        assert OTHER or not [name for name, why in found.items() if name in FAILING and not why], "these pass: take them out of failing.yml"
+        assert OTHER or not [name for name, why in found.items() if name in FAILING and not why], (
+            "these pass: take them out of failing.yml"
+        )
 
     was_there = AUDIT_LOG.exists()
     yield one
@@ -103,6 +117,14 @@ def test_hvac_tests_pass_through_a_standby(run: Run, file: str, tmp_path: pathli
     try:
         cluster.build()
         cluster.serving()
-        run(file, "-p", "at_a_standby", "-k", WITHOUT_SHARES, CLIENTS_ADDRESS=cluster.standbys()[0].address, CLIENTS_TOKEN=cluster.token)
+        run(
+            file,
+            "-p",
+            "at_a_standby",
+            "-k",
+            WITHOUT_SHARES,
+            CLIENTS_ADDRESS=cluster.standbys()[0].address,
+            CLIENTS_TOKEN=cluster.token,
+        )
     finally:
         cluster.close()

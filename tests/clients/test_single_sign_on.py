@@ -28,15 +28,25 @@ needs_conda = pytest.mark.skipif(
 
 
 def configure(cluster: Cluster, home: pathlib.Path, mount: str, **settings: str) -> None:
-    """Apply the page's example for `mount` with these values in its config, and check that a second run changes nothing."""
+    """Apply the page's example for `mount` with these values in its config, and check that a second run changes
+    nothing.
+    """
     blocks = re.findall(r"```yaml\n(holdfast_config:.*?)```", (ROOT / "docs/single-sign-on.md").read_text(), re.DOTALL)
-    objects = next(found for block in blocks if (found := yaml.safe_load(block)["holdfast_config"])[0]["path"] == f"sys/auth/{mount}")
+    objects = next(
+        found
+        for block in blocks
+        if (found := yaml.safe_load(block)["holdfast_config"])[0]["path"] == f"sys/auth/{mount}"
+    )
     for name, value in settings.items():
         objects[1]["data" if name in objects[1]["data"] else "write_only"][name] = value
     assert not re.search(r"https://(?!127\.0\.0\.1:)", json.dumps(objects[1])), "the servers may contact only loopback"
-    task = {"holdfast.raft.api_objects": {"url": cluster.standbys()[0].address, "token": cluster.token, "objects": objects}}
+    task = {
+        "holdfast.raft.api_objects": {"url": cluster.standbys()[0].address, "token": cluster.token, "objects": objects}
+    }
     tasks = [task, {**task, "register": "again", "failed_when": "again is failed or again is changed"}]
-    (home / "play.json").write_text(json.dumps([{"hosts": "localhost", "connection": "local", "gather_facts": False, "tasks": tasks}]))
+    (home / "play.json").write_text(
+        json.dumps([{"hosts": "localhost", "connection": "local", "gather_facts": False, "tasks": tasks}])
+    )
     (home / "ansible_collections/holdfast").mkdir(parents=True)
     (home / "ansible_collections/holdfast/raft").symlink_to(ROOT)
     done = subprocess.run(
@@ -72,14 +82,22 @@ def port() -> int:
 def provider(three: Cluster, port: int, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[oidc_provider.Provider]:
     """Provide the provider of the mount oidc, whose group staff has the policy app."""
     with oidc_provider.provider([f"http://localhost:{port}/oidc/callback"]) as found:
-        configure(three, tmp_path_factory.mktemp("play"), "oidc", oidc_discovery_url=found.issuer, oidc_client_secret=found.client_secret)
+        configure(
+            three,
+            tmp_path_factory.mktemp("play"),
+            "oidc",
+            oidc_discovery_url=found.issuer,
+            oidc_client_secret=found.client_secret,
+        )
         yield found
 
 
 @needs_npm
 @pytest.mark.usefixtures("provider")
 @pytest.mark.parametrize("program", [HOLDFAST, BAO], ids=["holdfast", "bao"])
-def test_a_person_logs_in_through_a_standby(three: Cluster, port: int, environment: dict[str, str], program: str) -> None:
+def test_a_person_logs_in_through_a_standby(
+    three: Cluster, port: int, environment: dict[str, str], program: str
+) -> None:
     if not program:
         pytest.skip("neither BAO_BIN nor VAULT_BIN names the program of an OpenBao or a Vault")
     first, second = three.standbys()
@@ -87,7 +105,9 @@ def test_a_person_logs_in_through_a_standby(three: Cluster, port: int, environme
     environment |= {"VAULT_ADDR": first.address, "VAULT_DISABLE_REDIRECTS": "true"}
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as login:
         try:
-            oidc_provider.sign_in(next(line.strip() for line in login.stderr or () if line.strip().startswith("http")), "ann")
+            oidc_provider.sign_in(
+                next(line.strip() for line in login.stderr or () if line.strip().startswith("http")), "ann"
+            )
             output, errors = login.communicate(timeout=60)
         finally:
             login.kill()
@@ -100,7 +120,9 @@ def test_a_person_logs_in_through_a_standby(three: Cluster, port: int, environme
 
 @needs_npm
 @pytest.mark.parametrize("mount", ["gitlab", "github-actions"])
-def test_the_examples_for_ci_settle(three: Cluster, provider: oidc_provider.Provider, tmp_path: pathlib.Path, mount: str) -> None:
+def test_the_examples_for_ci_settle(
+    three: Cluster, provider: oidc_provider.Provider, tmp_path: pathlib.Path, mount: str
+) -> None:
     configure(three, tmp_path, mount, oidc_discovery_url=provider.issuer)
 
 
@@ -110,7 +132,9 @@ def test_a_service_account_logs_in_until_it_is_deleted(three: Cluster, tmp_path:
     with kubernetes_api.running(tmp_path, free_ports(3)) as api:
 
         def token(account: str, *audiences: str) -> str:
-            return str(api.call("POST", f"{accounts}/{account}/token", {"spec": {"audiences": audiences}})["status"]["token"])
+            return str(
+                api.call("POST", f"{accounts}/{account}/token", {"spec": {"audiences": audiences}})["status"]["token"]
+            )
 
         def log_in(jwt: str) -> t.Any:
             return three.standbys()[0].post("auth/kubernetes/login", {"role": "web", "jwt": jwt})
@@ -124,7 +148,11 @@ def test_a_service_account_logs_in_until_it_is_deleted(three: Cluster, tmp_path:
             "subjects": [{"kind": "ServiceAccount", "name": "reviewer", "namespace": "shop"}],
         }
         api.call("POST", "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", binding)
-        settings = {"kubernetes_host": api.url, "kubernetes_ca_cert": api.ca.read_text().strip(), "token_reviewer_jwt": token("reviewer")}
+        settings = {
+            "kubernetes_host": api.url,
+            "kubernetes_ca_cert": api.ca.read_text().strip(),
+            "token_reviewer_jwt": token("reviewer"),
+        }
         configure(three, tmp_path, "kubernetes", **settings)
 
         web = token("web", "holdfast")
@@ -133,4 +161,5 @@ def test_a_service_account_logs_in_until_it_is_deleted(three: Cluster, tmp_path:
         assert answer.json["auth"]["policies"] == ["default", "web"]
         assert [log_in(other).status for other in (token("web"), token("reviewer", "holdfast"))] == [403, 403]
         api.call("DELETE", f"{accounts}/web")
-        wait_for(lambda: log_in(web).status == 403, "the token is refused")  # Kubernetes caches a review for ten seconds.
+        # Kubernetes caches a review for ten seconds.
+        wait_for(lambda: log_in(web).status == 403, "the token is refused")

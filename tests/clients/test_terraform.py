@@ -45,7 +45,9 @@ def provider() -> t.Iterator[FakeProvider]:
 
 @pytest.fixture
 def tofu(three: Cluster, provider: FakeProvider, environment: dict[str, str], tmp_path: pathlib.Path) -> Tofu:
-    """Provide a function that runs OpenTofu on the page's example and the .tf files, without the network, and returns its output."""
+    """Provide a function that runs OpenTofu on the page's example and the .tf files, without the network, and returns
+    its output.
+    """
     (example,) = re.findall(r"```hcl\n(.*?)```", PAGE.read_text(), re.DOTALL)
     (tmp_path / "example.tf").write_text(example)
     for file in HERE.glob("*.tf"):
@@ -63,7 +65,12 @@ def tofu(three: Cluster, provider: FakeProvider, environment: dict[str, str], tm
 
     def run(command: str, *options: str) -> str:
         done = subprocess.run(
-            [TOFU, command, "-no-color", *options], cwd=tmp_path, env=environment | settings, capture_output=True, text=True, check=False
+            [TOFU, command, "-no-color", *options],
+            cwd=tmp_path,
+            env=environment | settings,
+            capture_output=True,
+            text=True,
+            check=False,
         )
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
@@ -102,10 +109,18 @@ def test_apply_move_upgrade_recreate_and_destroy(three: Cluster, provider: FakeP
     assert server.get("kv-new/data/a").data["data"] == {"colour": "blue"}
 
     # First delete the objects inside the mounts, and then the mounts with their objects.
-    objects = ("auth/machines/role/app", "auth/tuned/users/bob", "auth/token/roles/ci", "plain/a", "plain/b", "versioned/metadata/app/db")
+    objects = (
+        "auth/machines/role/app",
+        "auth/tuned/users/bob",
+        "auth/token/roles/ci",
+        "plain/a",
+        "plain/b",
+        "versioned/metadata/app/db",
+    )
     assert server.post("sys/leases/revoke-prefix/auth/token/create/ci").status == 204
     for paths, actions in (
-        ((*objects, "sys/policies/acl/app"), [["create"]] * 8 + [["update"]]),  # The provider takes a missing policy for an empty one.
+        # The provider takes a missing policy for an empty one.
+        ((*objects, "sys/policies/acl/app"), [["create"]] * 8 + [["update"]]),
         (("sys/auth/machines", "sys/auth/tuned", "sys/mounts/plain", "sys/mounts/versioned"), [["create"]] * 11),
     ):
         assert {server.request("DELETE", path).status for path in paths} == {204}
@@ -114,5 +129,10 @@ def test_apply_move_upgrade_recreate_and_destroy(three: Cluster, provider: FakeP
 
     tofu("destroy", "-auto-approve", *changed)
     assert [set(server.get(path).data) for path in ("sys/mounts", "sys/auth")] == before
-    gone = ("auth/token/roles/ci", "identity/entity/name/ann", "identity/group/id?list=true", "identity/group-alias/id?list=true")
+    gone = (
+        "auth/token/roles/ci",
+        "identity/entity/name/ann",
+        "identity/group/id?list=true",
+        "identity/group-alias/id?list=true",
+    )
     assert {server.get(path).status for path in gone} == {404}

@@ -26,7 +26,8 @@
     - name: Work with each method
       ansible.builtin.include_tasks: logged_in.yml
       loop:
-        - login: {auth_method: approle, role_id: "{{ handed.role_id }}", secret_id: "{{ unwrapped.data.data.secret_id }}"}
+        - login: {auth_method: approle, role_id: "{{ handed.role_id }}",
+                  secret_id: "{{ unwrapped.data.data.secret_id }}"}
           ttl: 1200
           wrong: {secret_id: wrong}
           refusal: invalid role or secret ID

@@ -44,6 +44,11 @@ def faulty_archive(home: pathlib.Path, old: str, new: str) -> str:
 
 
 def _build(home: pathlib.Path, cache: pathlib.Path) -> str:
-    command = [sys.executable, str(home / "roles" / "holdfast_node" / "files" / "build_archive.py"), "--source", str(home / "node")]
+    command = [
+        sys.executable,
+        str(home / "roles" / "holdfast_node" / "files" / "build_archive.py"),
+        "--source",
+        str(home / "node"),
+    ]
     target = f"cp3{sys.version_info[1]}-{platform.machine()}-{''.join(platform.libc_ver())}"
     return str(json.loads(subprocess.check_output([*command, "--target", target, "--cache", str(cache)]))["path"])

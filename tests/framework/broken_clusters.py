@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Ways to break a real local cluster, and an operator who repairs it with nothing but the commands that `status` prints."""
+"""Ways to break a real local cluster, and an operator who repairs it with nothing but the commands that `status`
+prints.
+"""
 
 from __future__ import annotations
 
@@ -39,9 +41,14 @@ class Report(t.NamedTuple):
 
 
 class Operator:
-    """Somebody who types commands at the controller. All hosts are this machine, so the hosts' commands run here too."""
+    """Somebody who types commands at the controller.
 
-    def __init__(self, status: t.Callable[[], list[str]], environment: t.Mapping[str, str], directory: pathlib.Path) -> None:
+    All hosts are this machine, so the hosts' commands run here too.
+    """
+
+    def __init__(
+        self, status: t.Callable[[], list[str]], environment: t.Mapping[str, str], directory: pathlib.Path
+    ) -> None:
         self._status, self._directory = status, directory
         self._environment = {name: value for name, value in environment.items() if name != "MAKELEVEL"}
         self._environment["ANSIBLE_STDOUT_CALLBACK"] = "holdfast.raft.brief"
@@ -61,7 +68,9 @@ class Operator:
     def finds(self, cause: str, *arguments: str) -> Report:
         """Run `status` until every problem has this cause. Some faults take a few seconds to show."""
         deadline = time.monotonic() + PATIENCE_S
-        while not (report := self.status(*arguments)).problems or not all(cause in problem for problem in report.problems):
+        while not (report := self.status(*arguments)).problems or not all(
+            cause in problem for problem in report.problems
+        ):
             assert time.monotonic() < deadline, report.text
         assert not report.healthy
         return report
@@ -117,7 +126,9 @@ class Victim:
 
     def supervisor(self, verb: str, host: str) -> None:
         script = self.root / "opt" / "current" / "libexec" / "supervise.py"
-        subprocess.run([sys.executable, "-I", script, verb, "--run", self.root / "run" / host], check=True, capture_output=True)
+        subprocess.run(
+            [sys.executable, "-I", script, verb, "--run", self.root / "run" / host], check=True, capture_output=True
+        )
 
     def wipe(self, host: str) -> None:
         self.cluster.stop(host)
@@ -156,7 +167,9 @@ class Victim:
     def unreachable(self, host: str) -> t.Iterator[None]:
         """Let connections to a stopped server's API time out, as if its host were gone. A full backlog drops them."""
         with contextlib.ExitStack() as sockets:
-            address = sockets.enter_context(socket.create_server(("127.0.0.1", self.port(host)), backlog=0)).getsockname()
+            address = sockets.enter_context(
+                socket.create_server(("127.0.0.1", self.port(host)), backlog=0)
+            ).getsockname()
             for _number in range(3):
                 waiting = sockets.enter_context(socket.socket())
                 waiting.setblocking(False)

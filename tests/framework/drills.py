@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Helpers for running the playbook drill with a single real server, which it treats as a systemd service that others installed."""
+"""Helpers for running the playbook drill with a single real server, which it treats as a systemd service that others
+installed.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +52,9 @@ def descendants(pid: int) -> dict[int, str]:
     for directory in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             parent = int((directory / "stat").read_text().rpartition(")")[2].split()[1])
-            children.setdefault(parent, {})[int(directory.name)] = (directory / "cmdline").read_text(errors="replace").replace("\0", " ")
+            children.setdefault(parent, {})[int(directory.name)] = (
+                (directory / "cmdline").read_text(errors="replace").replace("\0", " ")
+            )
     found, pending = {}, [pid]
     while pending:
         own = children.get(pending.pop(), {})
@@ -76,7 +80,8 @@ class Drill:
         for directory in (self.scratch, tools):
             directory.mkdir(exist_ok=True)
         (tools / "systemctl").write_text(
-            f"#!/bin/sh\necho 'ExecStart={{ path={server.program} ; argv[]=server -config={server.home}/server.json ; }}'\n"
+            "#!/bin/sh\n"
+            f"echo 'ExecStart={{ path={server.program} ; argv[]=server -config={server.home}/server.json ; }}'\n"
         )
         (tools / "systemctl").chmod(0o755)
         given = {
@@ -89,7 +94,9 @@ class Drill:
             "holdfast_node_become": False,
             "holdfast_node_archive_cache": ROOT / ".state" / "cache",
         }
-        inventory = {"holdfast": {"vars": {**given, **variables}, "hosts": {"n1": {"holdfast_node_api_addr": server.url}}}}
+        inventory = {
+            "holdfast": {"vars": {**given, **variables}, "hosts": {"n1": {"holdfast_node_api_addr": server.url}}}
+        }
         (home / "hosts.json").write_text(json.dumps(inventory, default=str))
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))} | {
             "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
@@ -101,7 +108,13 @@ class Drill:
             "PATH": f"{tools}:{os.environ['PATH']}",
             "TMPDIR": str(self.scratch),
         }
-        command = [PROGRAMS / "ansible-playbook", "-i", home / "hosts.json", f"holdfast.raft.{self.playbook}", *arguments]
+        command = [
+            PROGRAMS / "ansible-playbook",
+            "-i",
+            home / "hosts.json",
+            f"holdfast.raft.{self.playbook}",
+            *arguments,
+        ]
         self._log = home / "output"
         with self._log.open("wb") as log:
             self.process = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)

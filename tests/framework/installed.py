@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An unmanaged OpenBao or Vault cluster with its own TLS setup, names and services. A fake systemctl replaces systemd."""
+"""An unmanaged OpenBao or Vault cluster with its own TLS setup, names and services.
+
+A fake systemctl replaces systemd.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +46,12 @@ class Installed:
         }
         self.urls = {host: server.url for host, server in self._servers.items()}
         (place / "bin").mkdir(parents=True)
-        words = [sys.executable, str(pathlib.Path(__file__).with_name("systemctl.py")), str(place / "units"), self.program]
+        words = [
+            sys.executable,
+            str(pathlib.Path(__file__).with_name("systemctl.py")),
+            str(place / "units"),
+            self.program,
+        ]
         (place / "bin" / "systemctl").write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$@"\n')
         (place / "bin" / "systemctl").chmod(0o755)
         names = ["IP:127.0.0.1"]
@@ -83,8 +91,16 @@ class Installed:
         shares = {"shares_file": str(self.place / "init.json"), "ca_cert": str(self.place / "tls" / "ca.pem")}
         run_module(raft_bootstrap.main, {"url": first, "unseal": True, **shares})
         for url, node_id in zip(others, list(self.hosts.values())[1:]):
-            joined = {"leader_api_addr": first, "leader_ca_cert_file": shares["ca_cert"], "cluster_url": [first], "node_id": node_id}
-            run_module(raft_join.main, {"url": url, "token_file": shares["shares_file"], "wait_timeout": 60, **joined, **shares})
+            joined = {
+                "leader_api_addr": first,
+                "leader_ca_cert_file": shares["ca_cert"],
+                "cluster_url": [first],
+                "node_id": node_id,
+            }
+            run_module(
+                raft_join.main,
+                {"url": url, "token_file": shares["shares_file"], "wait_timeout": 60, **joined, **shares},
+            )
         (self.place / "token").write_text(self.root_token)
 
     @property
@@ -97,7 +113,12 @@ class Installed:
         for url in [self.urls[host]] if host else self.urls.values():
             try:
                 answer = requests.request(
-                    method, f"{url}/v1/{path}", json=body, headers=headers, verify=str(self.place / "tls" / "ca.pem"), timeout=10
+                    method,
+                    f"{url}/v1/{path}",
+                    json=body,
+                    headers=headers,
+                    verify=str(self.place / "tls" / "ca.pem"),
+                    timeout=10,
                 )
             except requests.RequestException:
                 continue
@@ -123,9 +144,17 @@ class Installed:
         until(lambda: self.ask("GET", "sys/storage/raft/autopilot/state").json().get("data", {}).get("healthy"))
 
     def catch_up(self) -> None:
-        """Wait until all servers have applied the leader's log. After an outage, the leader retries a server only every ten seconds."""
+        """Wait until all servers have applied the leader's log.
+
+        After an outage, the leader retries a server only every ten seconds.
+        """
         index = self.ask("GET", "sys/leader", host=self.leader()).json()["raft_committed_index"]
-        until(lambda: all(self.ask("GET", "sys/leader", host=host).json().get("raft_applied_index", 0) >= index for host in self.hosts))
+        until(
+            lambda: all(
+                self.ask("GET", "sys/leader", host=host).json().get("raft_applied_index", 0) >= index
+                for host in self.hosts
+            )
+        )
 
     def members(self) -> set[str]:
         """Return the members' node IDs."""
@@ -148,7 +177,13 @@ class Installed:
         self.write_inventory()
         words = ["sh", "-ec", command]
         done = subprocess.run(
-            words, env=self.environment, cwd=self.place, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+            words,
+            env=self.environment,
+            cwd=self.place,
+            capture_output=True,
+            text=True,
+            stdin=subprocess.DEVNULL,
+            check=False,
         )
         return Run(done.returncode, " ".join((done.stdout + done.stderr).split()))
 

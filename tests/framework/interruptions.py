@@ -10,10 +10,13 @@ import subprocess
 from tools.local_cluster import LocalCluster
 
 
-def killed_at(cluster: LocalCluster, task: str, playbook: str, *arguments: str, nodes: int = 3, after: str = "") -> bool:
+def killed_at(
+    cluster: LocalCluster, task: str, playbook: str, *arguments: str, nodes: int = 3, after: str = ""
+) -> bool:
     """Run a playbook, and kill it and its workers when it reaches `task` and then prints a line containing `after`.
 
-    Return False if the playbook finished instead, because a module that survived the previous kill had already done that part.
+    Return False if the playbook finished instead, because a module that survived the previous kill had already done
+    that part.
     """
     process = subprocess.Popen(
         cluster.command(playbook, *arguments, nodes=nodes),

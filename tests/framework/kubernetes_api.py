@@ -32,14 +32,18 @@ class Api(t.NamedTuple):
         with requests.Session() as session:
             session.trust_env = False
             headers = {"Authorization": f"Bearer {self.token}"}
-            response = session.request(method, self.url + path, json=body, headers=headers, verify=str(self.ca), timeout=60)
+            response = session.request(
+                method, self.url + path, json=body, headers=headers, verify=str(self.ca), timeout=60
+            )
         response.raise_for_status()
         return response.json()
 
 
 def install() -> pathlib.Path:
     """Install the API server and etcd unless they are there, and return their folder. Raise OSError on failure."""
-    return pathlib.Path(live_server.from_conda_forge(live_server.PLACE.with_name("kubernetes"), "kube-apiserver", *PACKAGES)).parent
+    return pathlib.Path(
+        live_server.from_conda_forge(live_server.PLACE.with_name("kubernetes"), "kube-apiserver", *PACKAGES)
+    ).parent
 
 
 @contextlib.contextmanager
@@ -48,12 +52,24 @@ def running(home: pathlib.Path, ports: t.Sequence[int]) -> t.Iterator[Api]:
     programs, api = install(), Api(f"https://127.0.0.1:{ports[0]}", home / "apiserver.crt", secrets.token_hex())
     clients, peers = (f"http://127.0.0.1:{port}" for port in ports[1:])
     key = ec.generate_private_key(ec.SECP256R1())
-    pem = key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption())
+    pem = key.private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
+    )
     (home / "accounts.key").write_bytes(pem)
     (home / "users.csv").write_text(f"{api.token},admin,admin,system:masters\n")
-    etcd = [f"{programs}/etcd", f"--listen-client-urls={clients}", f"--advertise-client-urls={clients}", f"--listen-peer-urls={peers}"]
+    etcd = [
+        f"{programs}/etcd",
+        f"--listen-client-urls={clients}",
+        f"--advertise-client-urls={clients}",
+        f"--listen-peer-urls={peers}",
+    ]
     etcd += [f"--initial-advertise-peer-urls={peers}", f"--initial-cluster=default={peers}"]
-    server = [f"{programs}/kube-apiserver", f"--etcd-servers={clients}", f"--secure-port={ports[0]}", f"--cert-dir={home}"]
+    server = [
+        f"{programs}/kube-apiserver",
+        f"--etcd-servers={clients}",
+        f"--secure-port={ports[0]}",
+        f"--cert-dir={home}",
+    ]
     server += ["--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"]
     server += ["--authorization-mode=RBAC", "--token-auth-file=users.csv", f"--service-account-issuer={api.url}"]
     server += ["--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key"]

@@ -51,10 +51,23 @@ def set_variables(cluster: LocalCluster, variables: str, host: str = "") -> None
 
 
 def run_commands(cluster: LocalCluster, commands: str) -> str:
-    """Run shell commands that must succeed without a deprecation warning, and return their output. `~` is the cluster's `state`."""
-    environment = {**cluster.environment, "HOME": str(cluster.state), "PATH": f"{cluster.programs}{os.pathsep}{os.environ['PATH']}"}
+    """Run shell commands that must succeed without a deprecation warning, and return their output.
+
+    `~` is the cluster's `state`.
+    """
+    environment = {
+        **cluster.environment,
+        "HOME": str(cluster.state),
+        "PATH": f"{cluster.programs}{os.pathsep}{os.environ['PATH']}",
+    }
     done = subprocess.run(
-        ["sh", "-ec", commands], cwd=cluster.state, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        ["sh", "-ec", commands],
+        cwd=cluster.state,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
     )
     output = done.stdout + done.stderr
     assert done.returncode == 0, f"{commands}\n{output}"

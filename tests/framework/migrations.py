@@ -33,16 +33,29 @@ VALUE = "a-value-that-no-output-shows"
 class Side:
     """One of the two clusters. `program` is the binary of OpenBao or Vault, or "" for holdfast."""
 
-    def __init__(self, place: pathlib.Path, group: str, program: str, servers: int, archive: str, **variables: t.Any) -> None:
+    def __init__(
+        self, place: pathlib.Path, group: str, program: str, servers: int, archive: str, **variables: t.Any
+    ) -> None:
         self.local = LocalCluster(place / group)
         self.home = place / group / "cluster"
         self.hosts = {f"{group}{n}": {"holdfast_node_api_addr": self.local.url(f"n{n}")} for n in range(1, servers + 1)}
-        package = {"holdfast_release": str(live_server.release(program, place.parent))} if program else {"holdfast_node_archive": archive}
-        self.variables = {"holdfast_cluster_name": NAMES[group], "holdfast_local_dir": str(self.home), **package, **variables}
+        package = (
+            {"holdfast_release": str(live_server.release(program, place.parent))}
+            if program
+            else {"holdfast_node_archive": archive}
+        )
+        self.variables = {
+            "holdfast_cluster_name": NAMES[group],
+            "holdfast_local_dir": str(self.home),
+            **package,
+            **variables,
+        }
 
     def call(self, method: str, path: str, **body: t.Any) -> t.Any:
         """Send a request with the stored root token, and return the response's JSON."""
-        response = self.local.session().request(method, f"{self.local.url('n1')}/v1/{path}", json=body or None, timeout=60)
+        response = self.local.session().request(
+            method, f"{self.local.url('n1')}/v1/{path}", json=body or None, timeout=60
+        )
         assert response.ok, response.text
         return response.json() if response.content else {}
 
@@ -50,10 +63,13 @@ class Side:
         """Return whether any server is unsealed and has the old cluster's secrets engine."""
         for host in self.hosts.values():
             with contextlib.suppress(requests.ConnectionError):
-                health = self.local.session().get(f"{host['holdfast_node_api_addr']}/v1/sys/seal-status", timeout=60).json()
+                health = (
+                    self.local.session().get(f"{host['holdfast_node_api_addr']}/v1/sys/seal-status", timeout=60).json()
+                )
                 if not health["sealed"]:
                     mounts = self.local.session().get(f"{host['holdfast_node_api_addr']}/v1/sys/mounts", timeout=60)
-                    if mounts.status_code == 403 or "app/" in mounts.json().get("data", ()):  # After a restore, its own token is gone.
+                    # After a restore, its own token is gone.
+                    if mounts.status_code == 403 or "app/" in mounts.json().get("data", ()):
                         return True
         return False
 
@@ -76,7 +92,10 @@ class Pair:
             "ansible_python_interpreter": sys.executable,
             "holdfast_node_archive_cache": str(ROOT / ".state" / "cache"),
         }
-        groups = {group: {"hosts": side.hosts, "vars": {**shared, **side.variables}} for group, side in zip(NAMES, (self.old, self.new))}
+        groups = {
+            group: {"hosts": side.hosts, "vars": {**shared, **side.variables}}
+            for group, side in zip(NAMES, (self.old, self.new))
+        }
         if not (self.place / "hosts.yml").exists():
             (self.place / "hosts.yml").write_text(json.dumps(groups))
         return subprocess.Popen(

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A real OpenID provider for tests: the npm package oidc-provider, on loopback.
 
-Its form has the fields `login` and `password`, and accepts any values. No consent page follows. The claim `sub` is the login name.
-With the scope `groups`, the userinfo endpoint adds the claim `groups`, which is ["staff"].
+Its form has the fields `login` and `password`, and accepts any values. No consent page follows. The claim `sub` is the
+login name. With the scope `groups`, the userinfo endpoint adds the claim `groups`, which is ["staff"].
 """
 
 from __future__ import annotations
@@ -68,7 +68,17 @@ def install() -> None:
             return
         if not shutil.which("npm"):
             raise OSError(f"there is no npm to install {PACKAGE}")
-        command = ["npm", "install", "--prefix", str(PLACE), "--no-audit", "--no-fund", "--no-update-notifier", "--ignore-scripts", PACKAGE]
+        command = [
+            "npm",
+            "install",
+            "--prefix",
+            str(PLACE),
+            "--no-audit",
+            "--no-fund",
+            "--no-update-notifier",
+            "--ignore-scripts",
+            PACKAGE,
+        ]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         if done.returncode:
             raise OSError(f"{PACKAGE} cannot be installed: {done.stderr.strip()[-500:]}")
@@ -76,7 +86,10 @@ def install() -> None:
 
 @contextlib.contextmanager
 def provider(redirect_uris: t.Iterable[str]) -> t.Iterator[Provider]:
-    """Run the provider on a free port, with a client that may use `redirect_uris`. Raise OSError if it does not start."""
+    """Run the provider on a free port, with a client that may use `redirect_uris`.
+
+    Raise OSError if it does not start.
+    """
     install()
     known = Provider("")
     client = {"client_id": known.client_id, "client_secret": known.client_secret, "redirect_uris": list(redirect_uris)}

@@ -25,7 +25,10 @@ def fill(cluster: LocalCluster) -> None:
 
 
 class PreparedCluster:
-    """Three holdfast servers with default settings. Their files name their paths and ports, so only one copy can run."""
+    """Three holdfast servers with default settings.
+
+    Their files name their paths and ports, so only one copy can run.
+    """
 
     def __init__(self, directory: pathlib.Path, archive: str) -> None:
         self._state = directory / "running"

@@ -67,7 +67,10 @@ def wait_for_no_leader(cluster: LocalCluster, name: str) -> None:
 
 
 def lose_two_of_four(cluster: LocalCluster) -> tuple[str, ...]:
-    """Build four servers and lose n1 and n3. Of the survivors, only n4 has `kv/late`. Return the arguments for the recovery."""
+    """Build four servers and lose n1 and n3.
+
+    Of the survivors, only n4 has `kv/late`. Return the arguments for the recovery.
+    """
     cluster.use_hosts("n1", "n2", "n3", "n4")
     cluster.play("build")
     write(cluster, "n1", "sys/mounts/kv", {"type": "kv"})
@@ -86,7 +89,9 @@ def check_preview(cluster: LocalCluster) -> None:
     refused = cluster.play("recover_quorum", *CONFIRMED, fails=True)
     assert "n1, n3 cannot be reached" in " ".join(refused.output.split())
     shown = cluster.play("recover_quorum", "--check", "-e", "holdfast_remove=n1,n3").output
-    rows = {line.split()[1]: line.split() for line in shown.splitlines() if line.split()[:2] in (["-", "n2"], ["-", "n4"])}
+    rows = {
+        line.split()[1]: line.split() for line in shown.splitlines() if line.split()[:2] in (["-", "n2"], ["-", "n4"])
+    }
     assert " ".join(rows["n4"][5:]) == "becomes the only voter"
     assert int(rows["n4"][4]) > int(rows["n2"][4]) > 0
     assert (checksums(data_of(cluster, "n2")), cluster.pid("n4"), copies(cluster, "n4")) == (before, pid, [])

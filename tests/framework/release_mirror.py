@@ -26,7 +26,16 @@ class Signer:
         self.gpg("--quick-add-key", self.fingerprint, "ed25519", "sign")
 
     def gpg(self, *arguments: str, content: bytes = b"") -> bytes:
-        command = ["gpg", "--homedir", self._home.name, "--batch", "--pinentry-mode=loopback", "--passphrase=", *self._clock, *arguments]
+        command = [
+            "gpg",
+            "--homedir",
+            self._home.name,
+            "--batch",
+            "--pinentry-mode=loopback",
+            "--passphrase=",
+            *self._clock,
+            *arguments,
+        ]
         return subprocess.run(command, input=content, capture_output=True, check=True).stdout
 
     @property
@@ -37,8 +46,13 @@ class Signer:
         self.gpg("--import", content=self._revocation.read_bytes().replace(b":-----BEGIN", b"-----BEGIN"))
 
     def publish(self, archive: pathlib.Path, signature: str) -> None:
-        """Write the list of checksums for an archive beside it, and the file `signature`, which is named after the list."""
-        listing = f"{'0' * 64}  {archive.name}.sbom.json\n{hashlib.sha256(archive.read_bytes()).hexdigest()}  {archive.name}\n".encode()
+        """Write the list of checksums for an archive beside it, and the file `signature`, which is named after the
+        list.
+        """
+        listing = (
+            f"{'0' * 64}  {archive.name}.sbom.json\n"
+            f"{hashlib.sha256(archive.read_bytes()).hexdigest()}  {archive.name}\n"
+        ).encode()
         archive.with_name(signature).with_suffix("").write_bytes(listing)
         archive.with_name(signature).write_bytes(self.gpg("--detach-sign", content=listing))
 
@@ -49,7 +63,10 @@ class Signer:
 
 
 class Mirror(http.server.ThreadingHTTPServer):
-    """A server for a directory. It records each path with its Authorization header, and ends the transfer of the file `cut` early."""
+    """A server for a directory.
+
+    It records each path with its Authorization header, and ends the transfer of the file `cut` early.
+    """
 
     def __init__(self, directory: pathlib.Path) -> None:
         super().__init__(("127.0.0.1", 0), functools.partial(_Handler, directory=str(directory)))

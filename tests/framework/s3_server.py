@@ -20,7 +20,9 @@ START_TIMEOUT_S = 180
 
 
 def credentials(endpoint: str, user: str = "writer") -> dict[str, str]:
-    """Return rclone's environment for the user `writer`, who may use only the bucket, or `reader`, who may only read it."""
+    """Return rclone's environment for the user `writer`, who may use only the bucket, or `reader`, who may only read
+    it.
+    """
     return {
         "RCLONE_S3_PROVIDER": "Other",
         "RCLONE_S3_ENDPOINT": endpoint,
@@ -32,7 +34,10 @@ def credentials(endpoint: str, user: str = "writer") -> dict[str, str]:
 @contextlib.contextmanager
 def running(weed: str, home: pathlib.Path, port: int, address: str = "127.0.0.1") -> t.Iterator[str]:
     """Run the server on eight ports from `port` up, and give its endpoint. It needs rclone to create the bucket."""
-    rights = {"admin": ["Admin", "Read", "Write", "List"], "writer": [f"{verb}:{BUCKET}" for verb in ("Read", "Write", "List")]}
+    rights = {
+        "admin": ["Admin", "Read", "Write", "List"],
+        "writer": [f"{verb}:{BUCKET}" for verb in ("Read", "Write", "List")],
+    }
     rights["reader"] = [f"{verb}:{BUCKET}" for verb in ("Read", "List")]
     identities = [
         {"name": user, "credentials": [{"accessKey": f"key-of-{user}", "secretKey": SECRET_KEY}], "actions": actions}
@@ -40,17 +45,28 @@ def running(weed: str, home: pathlib.Path, port: int, address: str = "127.0.0.1"
     ]
     home.mkdir(parents=True, exist_ok=True)
     (home / "s3.json").write_text(json.dumps({"identities": identities}))
-    command = [weed, "server", f"-dir={home}", f"-ip={address}", f"-ip.bind={address}", "-master.telemetry=false", "-s3"]
+    command = [
+        weed,
+        "server",
+        f"-dir={home}",
+        f"-ip={address}",
+        f"-ip.bind={address}",
+        "-master.telemetry=false",
+        "-s3",
+    ]
     command += [f"-s3.config={home}/s3.json", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=512", "-volume.max=64"]
     command += ["-volume.minFreeSpace=0"]
     for offset, service in enumerate(("s3", "master", "volume", "filer")):
         command += [f"-{service}.port={port + offset}", f"-{service}.port.grpc={port + offset + GRPC_OFFSET}"]
     if bwrap := shutil.which("bwrap"):
-        # SeaweedFS leaves sockets in /tmp that are named after its ports. Servers in different network namespaces would share them.
+        # SeaweedFS leaves sockets in /tmp that are named after its ports. Servers in different network namespaces would
+        # share them.
         own_tmp = ["--dev-bind", "/", "/", "--tmpfs", "/tmp", "--bind", str(home), str(home), "--ro-bind", weed, weed]
         command = [bwrap, *own_tmp, "--die-with-parent", *command]
     endpoint = f"http://{address}:{port}"
-    with (home / "log").open("wb") as log, subprocess.Popen(command, cwd=home, stdout=log, stderr=log, env={"HOME": str(home)}) as server:
+    with (home / "log").open("wb") as log, subprocess.Popen(
+        command, cwd=home, stdout=log, stderr=log, env={"HOME": str(home)}
+    ) as server:
         try:
             _create_bucket(endpoint, server, home / "log")
             yield endpoint
@@ -65,6 +81,10 @@ def _create_bucket(endpoint: str, server: subprocess.Popen[bytes], log: pathlib.
 
     def stores_objects() -> bool:
         assert server.poll() is None, f"the S3 server has ended: {log.read_text()[-1500:]}"
-        return subprocess.run(command, env=environment, input=b"ready", capture_output=True, check=False).returncode == 0
+        return (
+            subprocess.run(command, env=environment, input=b"ready", capture_output=True, check=False).returncode == 0
+        )
 
-    until(stores_objects, lambda: f"the S3 server does not start: {log.read_text()[-1500:]}", START_TIMEOUT_S, ignore=())
+    until(
+        stores_objects, lambda: f"the S3 server does not start: {log.read_text()[-1500:]}", START_TIMEOUT_S, ignore=()
+    )

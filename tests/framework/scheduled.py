@@ -28,7 +28,9 @@ needs_rclone = pytest.mark.skipif(not shutil.which("rclone"), reason="rclone is 
 class ScheduledJob:
     """The job of one server, installed in `home`. It runs with only the standard library, as on a host."""
 
-    def __init__(self, server: SingleServer, home: pathlib.Path, schedule: dict[str, t.Any], cluster: str = "holdfast") -> None:
+    def __init__(
+        self, server: SingleServer, home: pathlib.Path, schedule: dict[str, t.Any], cluster: str = "holdfast"
+    ) -> None:
         self.server, self.home, self.schedule, self.cluster = server, home, schedule, cluster
         self.path, self.python = os.environ["PATH"], sys.executable
         (home / "state").mkdir(parents=True)
@@ -39,7 +41,9 @@ class ScheduledJob:
     def command(self, snapshot: bool = False) -> list[str]:
         """Write the job's settings, and return its command. With `snapshot`, it stores one even if none is due."""
         ca = self.server.ca_cert.read_text() if self.server.ca_cert else ""
-        settings = job.Settings(self.cluster, self.server.url, ca, "", str(self.home / "state"), Schedule.parse(self.schedule))
+        settings = job.Settings(
+            self.cluster, self.server.url, ca, "", str(self.home / "state"), Schedule.parse(self.schedule)
+        )
         (self.home / job.SETTINGS).write_text(settings.text())
         (self.home / job.TOKEN).write_text(self.token)
         (self.home / job.REQUEST).unlink(missing_ok=True)
@@ -50,7 +54,9 @@ class ScheduledJob:
 
     def run(self, snapshot: bool = False, fails: bool = False) -> str:
         """Run the job once, and return its output."""
-        done = subprocess.run(self.command(snapshot), env={"PATH": self.path}, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            self.command(snapshot), env={"PATH": self.path}, capture_output=True, text=True, check=False
+        )
         assert done.returncode == int(fails), done.stdout + done.stderr
         assert "Traceback" not in done.stderr
         return done.stdout + done.stderr

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Runs a random sequence of playbooks on a real cluster, and compares the cluster with a model after each of them.
 
-The checks do not use the collection. Keys are judged by the servers: a snapshot is opened in a separate server that has nothing but the
-files which the last summary said to back up.
+The checks do not use the collection. Keys are judged by the servers: a snapshot is opened in a separate server that has
+nothing but the files which the last summary said to back up.
 """
 
 from __future__ import annotations
@@ -31,7 +31,10 @@ from tools.local_cluster import LocalCluster, PlayFailed
 
 @dataclasses.dataclass(frozen=True)
 class Product:
-    """A server product. `seals` has the settings of each supported seal, and `archive` is the file that the playbooks install."""
+    """A server product.
+
+    `seals` has the settings of each supported seal, and `archive` is the file that the playbooks install.
+    """
 
     program: str
     archive: str
@@ -116,7 +119,9 @@ class Sequence:
                 self.history[-1] += " (with seal key)"
                 shutil.copy(*copy.groups())
                 self.play("build")
-            output = self.play("restore", holdfast_snapshot_file=path, holdfast_restore_shares_file=self.keys_of(saved)[0])
+            output = self.play(
+                "restore", holdfast_snapshot_file=path, holdfast_restore_shares_file=self.keys_of(saved)[0]
+            )
         assert "retired then are valid again" in output or saved.shares == before.shares
         self.snapshots[pathlib.Path(re.findall(r"the state before the restore is in (\S+)", output)[0])] = before
         self.written = set(saved.written)
@@ -157,7 +162,9 @@ class Sequence:
 
     def shrink(self, stays: str) -> None:
         with self.writing():
-            self.play("shrink", holdfast_remove=[host for host in self.hosts if host != stays], holdfast_confirm="local")
+            self.play(
+                "shrink", holdfast_remove=[host for host in self.hosts if host != stays], holdfast_confirm="local"
+            )
         self.hosts = [stays]
 
     def power_failure(self) -> None:
@@ -165,7 +172,9 @@ class Sequence:
         self.history.append("power failure")
         for host in self.hosts:
             os.kill(self.cluster.pid(host), signal.SIGKILL)
-        if self.seal != "shamir" and any("disabled = true" in path.read_text() for path in self.home.glob("cluster/etc/*/*.hcl")):
+        if self.seal != "shamir" and any(
+            "disabled = true" in path.read_text() for path in self.home.glob("cluster/etc/*/*.hcl")
+        ):
             self.history.append("build, as the migration has asked")
             self.play("build")
         for server in map(self.server, self.hosts):
@@ -205,7 +214,11 @@ class Sequence:
     def open(self, snapshot: bytes, state: State) -> None:
         """Restore a snapshot into a new server, read its data, and make a root token."""
         keys, seal_key = self.keys_of(state)
-        block = {"current_key": seal_key, "current_key_id": hashlib.sha256(seal_key.encode()).hexdigest()[:8]} if seal_key else {}
+        block = (
+            {"current_key": seal_key, "current_key_id": hashlib.sha256(seal_key.encode()).hexdigest()[:8]}
+            if seal_key
+            else {}
+        )
         seal = {state.seal: {**self.product.seals[state.seal], **block}} if state.seal != "shamir" else None
         with SingleServer(self.product.program, self.home / f"opened-{next(self.numbers)}", seal) as server:
             server.request("POST", "sys/storage/raft/snapshot-force", snapshot).raise_for_status()
@@ -243,13 +256,19 @@ class Sequence:
         return State(frozenset(self.written), self.seal, frozenset(shares_in(self.cluster.shares_file)), seal_key)
 
     def server(self, host: str) -> Api:
-        return Api(self.cluster.url(host), json.loads(self.cluster.shares_file.read_text())["root_token"], self.cluster.ca_cert)
+        return Api(
+            self.cluster.url(host), json.loads(self.cluster.shares_file.read_text())["root_token"], self.cluster.ca_cert
+        )
 
     def leader(self) -> Api:
         leaders: list[Api] = []
 
         def look() -> bool:
-            leaders.extend(server for server in map(self.server, self.hosts) if server.request("GET", "sys/health").status_code == 200)
+            leaders.extend(
+                server
+                for server in map(self.server, self.hosts)
+                if server.request("GET", "sys/health").status_code == 200
+            )
             return bool(leaders)
 
         until(look)

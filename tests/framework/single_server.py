@@ -33,7 +33,9 @@ class Api:
         with requests.Session() as session:
             session.trust_env, session.verify = False, str(self.ca_cert) if self.ca_cert else True
             content = {"data" if isinstance(body, bytes) else "json": body}
-            return session.request(method, f"{self.url}/v1/{path}", headers={"X-Vault-Token": self.token}, timeout=60, **content)
+            return session.request(
+                method, f"{self.url}/v1/{path}", headers={"X-Vault-Token": self.token}, timeout=60, **content
+            )
 
     def call(self, path: str, method: str = "POST", **body: object) -> dict[str, t.Any]:
         """Send a request that must succeed, and return the response's body."""
@@ -54,7 +56,11 @@ class Api:
 
     def makes_a_root_token(self, shares: t.Sequence[str]) -> bool:
         """Return whether these keys can generate a root token. This validates them independently of the collection."""
-        base = "sys/generate-root-token" if self.request("GET", "sys/generate-root-token/attempt").ok else "sys/generate-root"
+        base = (
+            "sys/generate-root-token"
+            if self.request("GET", "sys/generate-root-token/attempt").ok
+            else "sys/generate-root"
+        )
         started = self.request("PUT", f"{base}/attempt", {}).json()
         nonce = started.get("data", started)["nonce"]
         for share in shares:
@@ -82,7 +88,9 @@ def transit_seal(program: str, home: pathlib.Path) -> t.Iterator[dict[str, str]]
 @contextlib.contextmanager
 def kms_seal() -> t.Iterator[dict[str, str]]:
     """Run moto's AWS KMS on loopback, and give the settings of a seal that uses it."""
-    server = importlib.import_module("moto.moto_server.threaded_moto_server").ThreadedMotoServer("127.0.0.1", 0, verbose=False)
+    server = importlib.import_module("moto.moto_server.threaded_moto_server").ThreadedMotoServer(
+        "127.0.0.1", 0, verbose=False
+    )
     server.start()
     try:
         seal = {
@@ -92,14 +100,19 @@ def kms_seal() -> t.Iterator[dict[str, str]]:
             "secret_key": "b",
         }
         boto3 = importlib.import_module("boto3")
-        client = boto3.client("kms", seal["region"], endpoint_url=seal["endpoint"], aws_access_key_id="a", aws_secret_access_key="b")
+        client = boto3.client(
+            "kms", seal["region"], endpoint_url=seal["endpoint"], aws_access_key_id="a", aws_secret_access_key="b"
+        )
         yield {**seal, "kms_key_id": client.create_key()["KeyMetadata"]["KeyId"]}
     finally:
         server.stop()
 
 
 class SingleServer(ServerProcess, Api):
-    """A context manager for a server that is initialised with three keys and a threshold of two. `keys` is its key file."""
+    """A context manager for a server that is initialised with three keys and a threshold of two.
+
+    `keys` is its key file.
+    """
 
     def __init__(
         self,
@@ -149,12 +162,31 @@ class SingleServer(ServerProcess, Api):
 
     def play(self, playbook: str, *arguments: object, fails: bool = False, **variables: object) -> str:
         """Run a playbook, and return its output on one line."""
-        given = {"holdfast_home": self.home, "holdfast_service": "server", "holdfast_seal": self.seal, "ansible_connection": "local"}
-        inventory = {"holdfast": {"vars": {**given, **variables}, "hosts": {"n1": {"holdfast_node_api_addr": self.url}}}}
+        given = {
+            "holdfast_home": self.home,
+            "holdfast_service": "server",
+            "holdfast_seal": self.seal,
+            "ansible_connection": "local",
+        }
+        inventory = {
+            "holdfast": {"vars": {**given, **variables}, "hosts": {"n1": {"holdfast_node_api_addr": self.url}}}
+        }
         (self.home / "hosts.json").write_text(json.dumps(inventory, default=str))
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))}
-        environment |= {"ANSIBLE_COLLECTIONS_PATH": str(collections_path()), "ANSIBLE_HOME": str(self.home), "ANSIBLE_NOCOLOR": "1"}
-        command = [PROGRAMS / "ansible-playbook", "-i", self.home / "hosts.json", f"holdfast.raft.{playbook}", *map(str, arguments)]
-        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        environment |= {
+            "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
+            "ANSIBLE_HOME": str(self.home),
+            "ANSIBLE_NOCOLOR": "1",
+        }
+        command = [
+            PROGRAMS / "ansible-playbook",
+            "-i",
+            self.home / "hosts.json",
+            f"holdfast.raft.{playbook}",
+            *map(str, arguments),
+        ]
+        done = subprocess.run(
+            command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        )
         assert bool(done.returncode) == fails, done.stdout + done.stderr
         return " ".join((done.stdout + done.stderr).split())

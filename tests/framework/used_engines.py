@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""PKI, SSH and transit mounts that have been used. Each function fills one, and returns a check for the cluster that it moves to."""
+"""PKI, SSH and transit mounts that have been used.
+
+Each function fills one, and returns a check for the cluster that it moves to.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,10 @@ from framework.single_server import Api
 
 Check = t.Callable[[Api], None]
 TEXT = base64.b64encode(b"a message").decode()
-CIPHERS, SIGNERS = ("aes128-gcm96", "aes256-gcm96", "chacha20-poly1305", "rsa-2048"), ("ed25519", "ecdsa-p256", "ecdsa-p521", "rsa-2048")
+CIPHERS, SIGNERS = (
+    ("aes128-gcm96", "aes256-gcm96", "chacha20-poly1305", "rsa-2048"),
+    ("ed25519", "ecdsa-p256", "ecdsa-p521", "rsa-2048"),
+)
 
 
 def ask(server: Api, path: str, method: str = "POST", **body: object) -> t.Any:
@@ -30,7 +36,9 @@ def revoked(server: Api, issuer: str) -> tuple[int, set[int]]:
     """Return the number and the entries of an issuer's CRL, after checking its signature."""
     crl = x509.load_pem_x509_crl(ask(server, f"pki/issuer/{issuer}/crl", "GET")["crl"].encode())
     assert crl.is_signature_valid(parsed(ask(server, f"pki/issuer/{issuer}", "GET")).public_key())
-    return crl.extensions.get_extension_for_class(x509.CRLNumber).value.crl_number, {entry.serial_number for entry in crl}
+    return crl.extensions.get_extension_for_class(x509.CRLNumber).value.crl_number, {
+        entry.serial_number for entry in crl
+    }
 
 
 def pki(old: Api) -> Check:
@@ -44,10 +52,20 @@ def pki(old: Api) -> Check:
     for name, kind in (("web", "ec"), ("lost", "ed25519")):
         csr = ask(old, "pki/intermediate/generate/internal", common_name=name, key_type=kind)["csr"]
         issuers[name] = ask(old, "pki/root/sign-intermediate", csr=csr, common_name=name, ttl="600h")
-        (new_id,) = ask(old, "pki/intermediate/set-signed", certificate=issuers[name]["certificate"])["imported_issuers"]
+        (new_id,) = ask(old, "pki/intermediate/set-signed", certificate=issuers[name]["certificate"])[
+            "imported_issuers"
+        ]
         ask(old, f"pki/issuer/{new_id}", issuer_name=name, leaf_not_after_behavior="truncate")
     ask(old, "pki/issuer/lost/revoke")
-    ask(old, "pki/roles/web", issuer_ref="web", allowed_domains="example.com", allow_subdomains=True, key_type="ec", ttl="1h")
+    ask(
+        old,
+        "pki/roles/web",
+        issuer_ref="web",
+        allowed_domains="example.com",
+        allow_subdomains=True,
+        key_type="ec",
+        ttl="1h",
+    )
     ask(old, "pki/roles/plain")
     good, bad = (ask(old, "pki/issue/web", common_name=f"{name}.example.com") for name in ("good", "bad"))
     ask(old, "pki/revoke", serial_number=bad["serial_number"])
@@ -59,7 +77,9 @@ def pki(old: Api) -> Check:
         assert revoked(new, "root")[1] == {parsed(issuers["lost"]).serial_number}
         assert ask(new, f"pki/cert/{bad['serial_number']}", "GET")["revocation_time"]
         parsed(good).verify_directly_issued_by(parsed(ask(new, "pki/issuer/web", "GET")))
-        parsed(ask(new, "pki/issue/web", common_name="new.example.com")).verify_directly_issued_by(parsed(issuers["web"]))
+        parsed(ask(new, "pki/issue/web", common_name="new.example.com")).verify_directly_issued_by(
+            parsed(issuers["web"])
+        )
         assert new.request("POST", "pki/issue/web", {"common_name": "example.org"}).status_code == 400
         ask(new, "pki/revoke", serial_number=good["serial_number"])
         ask(new, "pki/crl/rotate", "GET")
@@ -76,8 +96,20 @@ def ssh(old: Api) -> Check:
     for kind, bits in (("ed25519", 0), ("rsa", 2048), ("ec", 256)):
         ask(old, f"sys/mounts/ssh-{kind}", type="ssh")
         authorities[f"ssh-{kind}"] = ask(old, f"ssh-{kind}/config/ca", key_type=kind, key_bits=bits)["public_key"]
-        limits = {"allowed_users": "ann", "allowed_user_key_lengths": {"ed25519": 0}, "default_extensions": {"permit-pty": ""}}
-        ask(old, f"ssh-{kind}/roles/user", key_type="ca", allow_user_certificates=True, ttl="30m", not_before_duration=5, **limits)
+        limits = {
+            "allowed_users": "ann",
+            "allowed_user_key_lengths": {"ed25519": 0},
+            "default_extensions": {"permit-pty": ""},
+        }
+        ask(
+            old,
+            f"ssh-{kind}/roles/user",
+            key_type="ca",
+            allow_user_certificates=True,
+            ttl="30m",
+            not_before_duration=5,
+            **limits,
+        )
     body = {"public_key": authorities["ssh-ed25519"], "valid_principals": "ann"}
 
     def check(new: Api) -> None:
@@ -120,7 +152,10 @@ def transit(old: Api) -> Check:
             if field == "ciphertext":
                 assert ask(new, f"transit/decrypt/{kind}", ciphertext=response[field])["plaintext"] == TEXT
             else:
-                assert ask(new, f"transit/verify/{kind}", input=TEXT, **{field: response[field]})["valid"], (kind, field)
+                assert ask(new, f"transit/verify/{kind}", input=TEXT, **{field: response[field]})["valid"], (
+                    kind,
+                    field,
+                )
         assert new.request("POST", "transit/decrypt/trimmed", {"ciphertext": archived}).status_code == 400
         ask(new, "transit/keys/trimmed/config", min_decryption_version=2)
         assert ask(new, "transit/decrypt/trimmed", ciphertext=archived)["plaintext"] == TEXT

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Vault that is used as teams use it: every engine and auth method that OpenBao also has, with fields away from their defaults.
+"""A Vault that is used as teams use it: every engine and auth method that OpenBao also has, with fields away from their
+defaults.
 
 The addresses of other services name a closed port on loopback.
 """
@@ -11,11 +12,24 @@ import http.server
 import threading
 import typing as t
 
-Write = t.Callable[..., t.Any]  # Sends POST to a path with the keyword arguments as its body, and returns the response's JSON.
+# Sends POST to a path with the keyword arguments as its body, and returns the response's JSON.
+Write = t.Callable[..., t.Any]
 NOWHERE = "127.0.0.1:1"
-TOKEN = {"token_policies": ["app"], "token_ttl": "20m", "token_max_ttl": "2h", "token_num_uses": 9, "token_bound_cidrs": ["127.0.0.0/8"]}
-LDAP = {"url": f"ldap://{NOWHERE}", "binddn": "cn=vault,dc=example", "bindpass": "bind-password", "userdn": "ou=people,dc=example"}
-# The findings of `add_what_openbao_lacks` that the fields which OpenBao declares reveal, and those that only a copy reveals.
+TOKEN = {
+    "token_policies": ["app"],
+    "token_ttl": "20m",
+    "token_max_ttl": "2h",
+    "token_num_uses": 9,
+    "token_bound_cidrs": ["127.0.0.0/8"],
+}
+LDAP = {
+    "url": f"ldap://{NOWHERE}",
+    "binddn": "cn=vault,dc=example",
+    "bindpass": "bind-password",
+    "userdn": "ou=people,dc=example",
+}
+# The findings of `add_what_openbao_lacks` that the fields which OpenBao declares reveal, and those that only a copy
+# reveals.
 DECLARED = {
     "auth/machines/role/legacy:alias_metadata",
     "auth/runners/config:jwks_pairs",
@@ -24,7 +38,8 @@ DECLARED = {
     "transit/keys/webhooks:type",
 }
 ONLY_IN_A_COPY = {f"transit/keys/webhooks:supports_{name}" for name in ("decryption", "derivation", "encryption")}
-NEEDS_A_DATABASE = "database/config/pg:verify_connection"  # The only finding of `fill`, because no database runs at that address.
+# The only finding of `fill`, because no database runs at that address.
+NEEDS_A_DATABASE = "database/config/pg:verify_connection"
 
 
 def fill(write: Write) -> None:
@@ -33,17 +48,44 @@ def fill(write: Write) -> None:
         write(f"sys/mounts/{kind}", type=kind, description=f"the {kind} of the team", config={"max_lease_ttl": "9000h"})
     for kind in ("cert", "ldap", "radius", "kerberos"):
         write(f"sys/auth/{kind}", type=kind, config={"listing_visibility": "unauth"})
-    for kind, path in (("approle", "machines"), ("userpass", "people"), ("jwt", "ci"), ("oidc", "sso"), ("kubernetes", "pods")):
+    for kind, path in (
+        ("approle", "machines"),
+        ("userpass", "people"),
+        ("jwt", "ci"),
+        ("oidc", "sso"),
+        ("kubernetes", "pods"),
+    ):
         write(f"sys/auth/{path}", type=kind)
-    ca = write("pki/root/generate/internal", common_name="ca", key_type="ec", issuer_name="root", ttl="8000h")["data"]["certificate"]
+    ca = write("pki/root/generate/internal", common_name="ca", key_type="ec", issuer_name="root", ttl="8000h")["data"][
+        "certificate"
+    ]
     entity = write("identity/entity", name="alice", policies=["app"], metadata={"team": "a"})["data"]["id"]
-    database = {"connection_url": f"postgresql://{{{{username}}}}:{{{{password}}}}@{NOWHERE}/app", "username": "vault", "password": "p"}
-    jwt = {"user_claim": "sub", "bound_audiences": ["vault"], "bound_claims": {"ref": "main"}, "claim_mappings": {"ref": "ref"}, **TOKEN}
+    database = {
+        "connection_url": f"postgresql://{{{{username}}}}:{{{{password}}}}@{NOWHERE}/app",
+        "username": "vault",
+        "password": "p",
+    }
+    jwt = {
+        "user_claim": "sub",
+        "bound_audiences": ["vault"],
+        "bound_claims": {"ref": "main"},
+        "claim_mappings": {"ref": "ref"},
+        **TOKEN,
+    }
     objects: dict[str, dict[str, t.Any]] = {
-        "pki/config/urls": {"issuing_certificates": ["https://ca.example/ca"], "crl_distribution_points": ["https://ca.example/crl"]},
+        "pki/config/urls": {
+            "issuing_certificates": ["https://ca.example/ca"],
+            "crl_distribution_points": ["https://ca.example/crl"],
+        },
         "pki/config/crl": {"expiry": "48h", "auto_rebuild": True},
         "pki/config/auto-tidy": {"enabled": True, "tidy_cert_store": True, "safety_buffer": "24h"},
-        "pki/roles/web": {"allowed_domains": ["example.com"], "allow_subdomains": True, "key_type": "ec", "ttl": "1h", "ou": ["web"]},
+        "pki/roles/web": {
+            "allowed_domains": ["example.com"],
+            "allow_subdomains": True,
+            "key_type": "ec",
+            "ttl": "1h",
+            "ou": ["web"],
+        },
         "pki/issue/web": {"common_name": "a.example.com"},
         "transit/keys/aes": {"derived": True, "auto_rotate_period": "720h"},
         "transit/keys/aes/rotate": {},
@@ -55,12 +97,33 @@ def fill(write: Write) -> None:
         "ssh/roles/otp": {"key_type": "otp", "default_user": "x", "cidr_list": "192.0.2.0/24", "port": 2222},
         "ssh/roles/user": {"key_type": "ca", "allow_user_certificates": True, "allowed_users": "a,b", "ttl": "30m"},
         "totp/keys/k": {"generate": True, "issuer": "a", "account_name": "b", "digits": 8, "period": 60},
-        "database/config/pg": {"plugin_name": "postgresql-database-plugin", "allowed_roles": "r", "verify_connection": False, **database},
-        "database/roles/r": {"db_name": "pg", "creation_statements": "x", "revocation_statements": "y", "default_ttl": "1h"},
+        "database/config/pg": {
+            "plugin_name": "postgresql-database-plugin",
+            "allowed_roles": "r",
+            "verify_connection": False,
+            **database,
+        },
+        "database/roles/r": {
+            "db_name": "pg",
+            "creation_statements": "x",
+            "revocation_statements": "y",
+            "default_ttl": "1h",
+        },
         "ldap/config": {**LDAP, "schema": "ad", "request_timeout": "20s"},
-        "ldap/role/dynamic": {"creation_ldif": "dn: cn={{.Username}}\nobjectClass: a", "deletion_ldif": "dn: cn=a\nchangetype: delete"},
-        "kubernetes/config": {"kubernetes_host": f"https://{NOWHERE}", "kubernetes_ca_cert": ca, "disable_local_ca_jwt": True},
-        "kubernetes/roles/r": {"allowed_kubernetes_namespaces": ["a"], "service_account_name": "b", "token_max_ttl": "1h"},
+        "ldap/role/dynamic": {
+            "creation_ldif": "dn: cn={{.Username}}\nobjectClass: a",
+            "deletion_ldif": "dn: cn=a\nchangetype: delete",
+        },
+        "kubernetes/config": {
+            "kubernetes_host": f"https://{NOWHERE}",
+            "kubernetes_ca_cert": ca,
+            "disable_local_ca_jwt": True,
+        },
+        "kubernetes/roles/r": {
+            "allowed_kubernetes_namespaces": ["a"],
+            "service_account_name": "b",
+            "token_max_ttl": "1h",
+        },
         "rabbitmq/config/lease": {"ttl": 600, "max_ttl": 3600},
         "rabbitmq/roles/r": {"tags": "monitoring", "vhosts": '{"/": {"read": ".*"}}'},
         "auth/cert/config": {"disable_binding": True},
@@ -72,14 +135,40 @@ def fill(write: Write) -> None:
         "auth/radius/users/u": {"policies": "app"},
         "auth/kerberos/config/ldap": LDAP,
         "auth/kerberos/groups/g": {"policies": "app"},
-        "auth/machines/role/r": {"secret_id_ttl": "9h", "secret_id_num_uses": 3, "secret_id_bound_cidrs": ["127.0.0.0/8"], **TOKEN},
+        "auth/machines/role/r": {
+            "secret_id_ttl": "9h",
+            "secret_id_num_uses": 3,
+            "secret_id_bound_cidrs": ["127.0.0.0/8"],
+            **TOKEN,
+        },
         "auth/people/users/u": {"password": "password", **TOKEN},
-        "auth/ci/config": {"jwt_validation_pubkeys": [ca], "bound_issuer": "https://ci.example", "jwt_supported_algs": ["ES256"]},
+        "auth/ci/config": {
+            "jwt_validation_pubkeys": [ca],
+            "bound_issuer": "https://ci.example",
+            "jwt_supported_algs": ["ES256"],
+        },
         "auth/ci/role/r": {"role_type": "jwt", "bound_claims_type": "glob", **jwt},
-        "auth/sso/role/r": {"allowed_redirect_uris": ["http://localhost:8250/oidc/callback"], "oidc_scopes": ["email"], **jwt},
-        "auth/pods/config": {"kubernetes_host": f"https://{NOWHERE}", "kubernetes_ca_cert": ca, "disable_local_ca_jwt": True},
-        "auth/pods/role/r": {"bound_service_account_names": "a", "bound_service_account_namespaces": "b", "audience": "c", **TOKEN},
-        "auth/token/roles/batch": {"allowed_policies_glob": ["app*"], "path_suffix": "v001", "token_explicit_max_ttl": "1h"},
+        "auth/sso/role/r": {
+            "allowed_redirect_uris": ["http://localhost:8250/oidc/callback"],
+            "oidc_scopes": ["email"],
+            **jwt,
+        },
+        "auth/pods/config": {
+            "kubernetes_host": f"https://{NOWHERE}",
+            "kubernetes_ca_cert": ca,
+            "disable_local_ca_jwt": True,
+        },
+        "auth/pods/role/r": {
+            "bound_service_account_names": "a",
+            "bound_service_account_namespaces": "b",
+            "audience": "c",
+            **TOKEN,
+        },
+        "auth/token/roles/batch": {
+            "allowed_policies_glob": ["app*"],
+            "path_suffix": "v001",
+            "token_explicit_max_ttl": "1h",
+        },
         "identity/group": {"name": "team", "member_entity_ids": [entity]},
         "identity/oidc/key/k": {"algorithm": "ES256", "rotation_period": "48h", "allowed_client_ids": ["*"]},
         "identity/oidc/role/r": {"key": "k", "ttl": "1h"},

@@ -3,8 +3,8 @@
 
     python -m hosts [--ci] [SCENARIO ...]
 
-`--ci` selects the scenarios that have `ci: true`, and skips them if this system cannot start machines. A scenario's processes, mounts and
-networks disappear with its namespaces, even if it fails or is killed.
+`--ci` selects the scenarios that have `ci: true`, and skips them if this system cannot start machines. A scenario's
+processes, mounts and networks disappear with its namespaces, even if it fails or is killed.
 """
 
 from __future__ import annotations
@@ -28,7 +28,18 @@ from .scenario import load, names
 CI = "--ci"
 TOOLS = {"systemd-nspawn": "systemd-container", "debootstrap": "debootstrap", "ssh": "openssh-client", "ip": "iproute2"}
 # The first process in the new namespaces exits with this program, and its exit kills all the others.
-APART = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
+APART = [
+    "setpriv",
+    "--pdeathsig",
+    "KILL",
+    "unshare",
+    "--mount",
+    "--net",
+    "--pid",
+    "--fork",
+    "--kill-child",
+    "--mount-proc",
+]
 
 
 def missing() -> str:
@@ -38,12 +49,16 @@ def missing() -> str:
     lacking = sorted(package for tool, package in TOOLS.items() if shutil.which(tool) is None)
     if lacking:
         return f"apt-get install {' '.join(lacking)} brings what is missing"
-    tried = subprocess.run([*APART, "mount", "-t", "tmpfs", "tmpfs", "/mnt"], capture_output=True, text=True, check=False)
+    tried = subprocess.run(
+        [*APART, "mount", "-t", "tmpfs", "tmpfs", "/mnt"], capture_output=True, text=True, check=False
+    )
     return f"this system allows no mounts in namespaces: {tried.stderr.strip()}" if tried.returncode else ""
 
 
 def without_images(suites: set[str]) -> str:
-    """Return the reason why the images cannot be built, such as a missing Debian mirror, or "" if they are available."""
+    """Return the reason why the images cannot be built, such as a missing Debian mirror, or "" if they are
+    available.
+    """
     try:
         for suite in sorted(suites):
             image(suite)
@@ -54,7 +69,9 @@ def without_images(suites: set[str]) -> str:
 
 def live_program(release: str) -> tuple[str, str]:
     """Return the path of an OpenBao or Vault binary, and the reason to report if there is none."""
-    done = subprocess.run([sys.executable, str(ROOT / "tools" / "live_server.py"), release], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, str(ROOT / "tools" / "live_server.py"), release], capture_output=True, text=True, check=False
+    )
     return done.stdout.strip(), done.stderr.strip()
 
 
@@ -70,7 +87,10 @@ def main(words: list[str]) -> int:
             print(f"{scenario.name}: skipped, {lacking}")
         print(f"0 passed, 0 failed, {len(scenarios)} skipped")
         return 0
-    found = {release: live_program(release) for release in sorted(set().union(*(scenario.programs for scenario in scenarios)))}
+    found = {
+        release: live_program(release)
+        for release in sorted(set().union(*(scenario.programs for scenario in scenarios)))
+    }
     programs = {release: program for release, (program, _reason) in found.items() if program}
     lacks = {scenario.name: sorted(scenario.programs - set(programs)) for scenario in scenarios}
     results = [f"{name}: skipped, {found[releases[0]][1]}" for name, releases in lacks.items() if releases]
@@ -90,7 +110,9 @@ def main(words: list[str]) -> int:
         packages = pathlib.Path(work) / "packages"
         packages.mkdir()
         services = {scenario.service for scenario in scenarios} - {OURS}
-        suites, releases = (set().union(*wished) for wished in zip(*((s.suites, s.releases) for s in scenarios), strict=True))
+        suites, releases = (
+            set().union(*wished) for wished in zip(*((s.suites, s.releases) for s in scenarios), strict=True)
+        )
         (packages / "packages.json").write_text(prepare(packages, suites, releases, programs, services).dump())
         for scenario in scenarios:
             print(f"{scenario.name}: {scenario.about}", flush=True)
@@ -99,7 +121,8 @@ def main(words: list[str]) -> int:
             place.mkdir()
             try:
                 ended = subprocess.run(
-                    [*APART, sys.executable, "-m", "hosts.inside", scenario.name, str(packages), str(place)], check=False
+                    [*APART, sys.executable, "-m", "hosts.inside", scenario.name, str(packages), str(place)],
+                    check=False,
                 )
             finally:
                 cgroups.remove(place)

@@ -29,7 +29,10 @@ class Unexpected(Exception):
 
 
 class Outage(t.NamedTuple):
-    """The seconds of an outage, without and with the time that servers waited for a busy CPU. The limit applies to the former."""
+    """The seconds of an outage, without and with the time that servers waited for a busy CPU.
+
+    The limit applies to the former.
+    """
 
     own: float
     whole: float
@@ -40,7 +43,10 @@ class Outage(t.NamedTuple):
 
 
 class Actions:
-    """The state of one scenario. After each play, all members must serve all data, and outages since the last play are checked."""
+    """The state of one scenario.
+
+    After each play, all members must serve all data, and outages since the last play are checked.
+    """
 
     def __init__(self, lab: Lab, bound: float) -> None:
         self._lab, self._bound = lab, bound
@@ -54,7 +60,10 @@ class Actions:
         self.longest = Outage(0, 0)
 
     def hosts(self, hosts: dict[str, str]) -> None:
-        """Create bare machines (name -> Debian suite) and add them to the inventory group. A lost host gets a new machine."""
+        """Create bare machines (name -> Debian suite) and add them to the inventory group.
+
+        A lost host gets a new machine.
+        """
         for machine in [self._lab.build(name, suite) for name, suite in hosts.items()]:
             machine.wait()
         self._lab.members += [name for name in hosts if name not in self._lab.members]
@@ -86,7 +95,9 @@ class Actions:
         self._lab.variables.update(publish(self._lab.packages.archives[release], self._lab.place / f"mirror-{release}"))
 
     def succeed(self, cluster: str) -> None:
-        """Stop the clients, make the cluster the group `old`, and give the name of the cluster that later steps build and migrate to."""
+        """Stop the clients, make the cluster the group `old`, and give the name of the cluster that later steps build
+        and migrate to.
+        """
         self._detector.follow({})
         self._saved["old"] = Span(time.monotonic(), math.inf)
         self._lab.succeed(cluster)
@@ -114,20 +125,29 @@ class Actions:
         self._lab.copy_example(name)
 
     def shell(self, command: str, host: str = "", prints: str = "") -> None:
-        """Run a command as root on one host or on `all`. By default, run it in the administrator's home directory on the controller."""
+        """Run a command as root on one host or on `all`.
+
+        By default, run it in the administrator's home directory on the controller.
+        """
         if not host:
             done = subprocess.run(command, shell=True, cwd=self._lab.home, capture_output=True, text=True, check=False)
             if done.returncode:
                 raise Unexpected(f"{command!r} ended with {done.returncode}: {done.stderr}")
             outputs = [done.stdout]
         else:
-            outputs = [self._lab.machines[name].shell(command).stdout for name in (self._lab.members if host == "all" else [host])]
+            outputs = [
+                self._lab.machines[name].shell(command).stdout
+                for name in (self._lab.members if host == "all" else [host])
+            ]
         for output in outputs:
             if not re.search(prints, output):
                 raise Unexpected(f"{command!r} did not print {prints!r} but {output!r}")
 
     def schedule(self, every: int, keep: int, environment: dict[str, str] | None = None) -> None:
-        """Put a snapshot schedule into the inventory, with an S3 server as its target. `environment` overrides the right credentials."""
+        """Put a snapshot schedule into the inventory, with an S3 server as its target.
+
+        `environment` overrides the right credentials.
+        """
         self._bucket, self._every = self._bucket or Bucket(self._lab.place / "s3", f"{NETWORK}1"), every
         schedule = {
             "to": self._bucket.target,
@@ -138,7 +158,10 @@ class Actions:
         self._lab.variables["holdfast_snapshot_schedule"] = schedule
 
     def snapshots(self, count: int, kept: int, failover: bool = False) -> None:
-        """Wait for `count` scheduled snapshots, one in each interval. At most `kept` may stay. With `failover`, stop the leader first."""
+        """Wait for `count` scheduled snapshots, one in each interval.
+
+        At most `kept` may stay. With `failover`, stop the leader first.
+        """
         assert self._bucket is not None
         if failover:
             leader = self._detector.leader(self._lab.url(self._lab.members[0]))
@@ -187,7 +210,8 @@ class Actions:
         unused: bool = False,
         job: jobs.Job | None = None,
     ) -> None:
-        """Run one of the collection's playbooks, or a file of the example or of tests/hosts/playbooks if the name ends in `.yml`.
+        """Run one of the collection's playbooks, or a file of the example or of tests/hosts/playbooks if the name ends
+        in `.yml`.
 
         - `changed`: the number of changes that it must report
         - `fails`: a regular expression; the playbook must fail with matching output
@@ -200,7 +224,8 @@ class Actions:
         - `unused`: the clients do not use the cluster afterwards, because it is sealed or only waits for a restore
         - `job`: the launch that runs the playbook; the step `job` sets this
         """
-        last = unused or (playbook in ("clean", "decommission", "seal") and not fails)  # No server is in service after these.
+        # No server is in service after these.
+        last = unused or (playbook in ("clean", "decommission", "seal") and not fails)
         if last:
             self._detector.follow({})
         newborn = not self._lab.keys.exists()
@@ -210,7 +235,11 @@ class Actions:
         began, killed = time.monotonic(), list[str]()
         if kills:
             threading.Thread(target=self._kill_leader, args=(began, killed), daemon=True).start()
-        play = self._lab.job(job, variables, bool(fails)) if job else self._lab.play(playbook, variables, fails=bool(fails))
+        play = (
+            self._lab.job(job, variables, bool(fails))
+            if job
+            else self._lab.play(playbook, variables, fails=bool(fails))
+        )
         if changed is not None and play.changed != changed:
             raise Unexpected(f"{playbook} changed {play.changed} instead of {changed}:\n{play.output}")
         if not re.search(fails or prints, " ".join(play.output.split())):
@@ -242,11 +271,14 @@ class Actions:
         if not re.search(prints, " ".join(output.split())):
             raise Unexpected(f"{playbook} --check did not say {prints!r}:\n{output}")
 
-    def job(self, name: str, answers: dict[str, t.Any] | None = None, volume: str = ".holdfast", **options: t.Any) -> None:
+    def job(
+        self, name: str, answers: dict[str, t.Any] | None = None, volume: str = ".holdfast", **options: t.Any
+    ) -> None:
         """Launch an AWX job template with the survey's defaults and `answers`. The other options are those of `play`.
 
-        `volume` is the directory in the administrator's home that the job mounts, or empty for none. A job without the usual one gets the
-        token and the CA as a credential. Afterwards a server restarts, and a new job with the usual volume must unseal it.
+        `volume` is the directory in the administrator's home that the job mounts, or empty for none. A job without the
+        usual one gets the token and the CA as a credential. Afterwards a server restarts, and a new job with the usual
+        volume must unseal it.
         """
         lab, templates = self._lab, jobs.templates()
         lab.variables.setdefault("holdfast_home", f"{jobs.MOUNT}/{{{{ holdfast_cluster_name }}}}")
@@ -256,7 +288,9 @@ class Actions:
             job = job._replace(credential=(json.loads(lab.keys.read_text())["root_token"], lab.ca.read_text()))
         self.play(job.playbook, answers, job=job, **options)
         if lab.keys.exists() and not options.get("unused"):
-            lab.machines[lab.members[-1]].shell("systemctl restart $(ls /etc | grep -x -e holdfast -e openbao -e vault)")
+            lab.machines[lab.members[-1]].shell(
+                "systemctl restart $(ls /etc | grep -x -e holdfast -e openbao -e vault)"
+            )
             self.play("unseal", changed=1, job=usual)
 
     def _kill_leader(self, began: float, killed: list[str]) -> None:
@@ -277,7 +311,9 @@ class Actions:
         gaps = self._detector.ledger.gaps(self._judged, unsealed)
         self._judged = time.monotonic()
         if bound < math.inf:
-            outage = max((Outage(ended - began - self._waits.during(Span(began, ended)), ended - began) for began, ended in gaps))
+            outage = max(
+                (Outage(ended - began - self._waits.during(Span(began, ended)), ended - began) for began, ended in gaps)
+            )
             self.longest = max(self.longest, outage)
             if outage.own > bound:
                 raise Unexpected(f"for {outage} no server took a write; {bound} s are allowed")

@@ -21,7 +21,10 @@ COMPLETE = re.compile(r"(?m)^.*-(\w{8})-(\d{8}T\d{6}Z)\.snap\.sha256$")
 
 
 def program() -> str:
-    """Return the path of the S3 server's program, or "" if it cannot be installed. Call it once before the network is cut off."""
+    """Return the path of the S3 server's program, or "" if it cannot be installed.
+
+    Call it once before the network is cut off.
+    """
     return live_server.seaweedfs()
 
 
@@ -36,8 +39,15 @@ class Bucket:
         self.secret: str = s3_server.SECRET_KEY
 
     def rclone(self, *arguments: str) -> str:
-        environment = {"PATH": os.environ["PATH"], "RCLONE_CONFIG": os.devnull, "RCLONE_S3_NO_CHECK_BUCKET": "true", **self.environment}
-        return subprocess.run(["rclone", *arguments], env=environment, capture_output=True, text=True, check=True).stdout
+        environment = {
+            "PATH": os.environ["PATH"],
+            "RCLONE_CONFIG": os.devnull,
+            "RCLONE_S3_NO_CHECK_BUCKET": "true",
+            **self.environment,
+        }
+        return subprocess.run(
+            ["rclone", *arguments], env=environment, capture_output=True, text=True, check=True
+        ).stdout
 
     def times(self) -> list[int]:
         """Return the Unix times of the complete snapshots, oldest first."""
@@ -46,7 +56,9 @@ class Bucket:
 
     def damage(self, offset: int, copy: pathlib.Path) -> None:
         """Change one byte of the newest snapshot, by way of the local file `copy`."""
-        newest = f"{self.target}/{max(name for name in self.rclone('lsf', self.target).split() if name.endswith('.snap'))}"
+        newest = (
+            f"{self.target}/{max(name for name in self.rclone('lsf', self.target).split() if name.endswith('.snap'))}"
+        )
         self.rclone("copyto", newest, str(copy))
         content = bytearray(copy.read_bytes())
         content[offset] ^= 1
@@ -54,7 +66,10 @@ class Bucket:
         self.rclone("copyto", "--no-check-dest", str(copy), newest)
 
     def intervals(self, count: int, timeout: float) -> list[int]:
-        """Wait for `count` more snapshots, and return the seconds before each. Raise TimeoutError if they do not arrive."""
+        """Wait for `count` more snapshots, and return the seconds before each.
+
+        Raise TimeoutError if they do not arrive.
+        """
         seen, deadline = set(self.times()[-1:]), time.monotonic() + timeout
         while len(seen) <= count:
             if time.monotonic() > deadline:

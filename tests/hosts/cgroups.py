@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Separate control groups for each machine's systemd. In a shared group, stopping a unit would stop it on every machine."""
+"""Separate control groups for each machine's systemd.
+
+In a shared group, stopping a unit would stop it on every machine.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,9 @@ def trees() -> list[pathlib.Path]:
 
 
 def joined(place: pathlib.Path, command: list[str]) -> tuple[list[str], dict[str, str]]:
-    """Return a command that runs `command` in the cgroups of the machine in `place`, and the environment that it needs."""
+    """Return a command that runs `command` in the cgroups of the machine in `place`, and the environment that it
+    needs.
+    """
     groups = [tree / name(place) for tree in trees()]
     for group in groups:
         group.mkdir(parents=True, exist_ok=True)
@@ -33,13 +38,18 @@ def name(place: pathlib.Path) -> str:
 
 
 def remove(place: pathlib.Path) -> None:
-    """Remove the cgroups of all machines in `place`, whose processes may still be exiting, and empty ones left by a killed run."""
+    """Remove the cgroups of all machines in `place`, whose processes may still be exiting, and empty ones left by a
+    killed run.
+    """
     deadline = time.monotonic() + 10
     while True:
         for tree in trees():
             for machine in tree.glob("*"):
                 with contextlib.suppress(OSError):
-                    if machine.name.startswith(f"{name(place)}-") or machine.stat().st_mtime < time.time() - ABANDONED_S:
+                    if (
+                        machine.name.startswith(f"{name(place)}-")
+                        or machine.stat().st_mtime < time.time() - ABANDONED_S
+                    ):
                         for group, _groups, _files in os.walk(machine, topdown=False):
                             os.rmdir(group)
             with contextlib.suppress(OSError):

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients that continuously write and read new keys through every server, and record which writes were acknowledged and when."""
+"""Clients that continuously write and read new keys through every server, and record which writes were acknowledged and
+when.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +23,8 @@ PAUSE = 0.1  # Seconds between a client's writes.
 class Detector:
     """A set of clients: one for each server passed to `follow`, and one that polls for unavailable servers.
 
-    They use the token and CA passed to `login`. With `fresh`, a server must immediately return a write that it has acknowledged. An
-    OpenBao standby may return stale data.
+    They use the token and CA passed to `login`. With `fresh`, a server must immediately return a write that it has
+    acknowledged. An OpenBao standby may return stale data.
     """
 
     def __init__(self, fresh: bool = True) -> None:
@@ -36,17 +38,25 @@ class Detector:
         self._ca = pathlib.Path()
 
     def login(self, keys: pathlib.Path, ca: pathlib.Path) -> None:
-        """Use the key file that raft_bootstrap wrote, and this CA. Both files are read again for each new connection."""
+        """Use the key file that raft_bootstrap wrote, and this CA.
+
+        Both files are read again for each new connection.
+        """
         self._keys, self._ca = [keys], ca
 
     def expect(self, keys: pathlib.Path) -> None:
-        """Announce the keys that a restore will activate. Until the next `login`, rejected clients try both the old and the new keys."""
+        """Announce the keys that a restore will activate.
+
+        Until the next `login`, rejected clients try both the old and the new keys.
+        """
         self._keys.append(keys)
 
     def follow(self, urls: dict[str, str]) -> None:
         """Send requests only to these servers (name -> URL) from now on."""
         if self._urls and not self._poller.is_alive():
-            raise RuntimeError("the polling of the servers ended with the error above, so unavailable servers went unnoticed")
+            raise RuntimeError(
+                "the polling of the servers ended with the error above, so unavailable servers went unnoticed"
+            )
         before, self._urls = self._urls, urls
         if urls and not before:
             self._poller = threading.Thread(target=self._look, daemon=True)
@@ -62,12 +72,16 @@ class Detector:
             threading.Thread(target=self._client, args=(name, urls[name], stopped), daemon=True).start()
 
     def wait(self, names: t.Collection[str], timeout: float = 60) -> None:
-        """Wait until each server in `names` accepts a write that began after this call, or raise TimeoutError with their last responses."""
+        """Wait until each server in `names` accepts a write that began after this call, or raise TimeoutError with
+        their last responses.
+        """
         now = time.monotonic()
         waiting = set(names)
         while waiting := {name for name in waiting if self.ledger.last_write(name) <= now}:
             if time.monotonic() > now + timeout:
-                raise TimeoutError("; ".join(f"{name} takes no write: {self.ledger.last_answer(name)}" for name in sorted(waiting)))
+                raise TimeoutError(
+                    "; ".join(f"{name} takes no write: {self.ledger.last_answer(name)}" for name in sorted(waiting))
+                )
             time.sleep(PAUSE)
 
     def leader(self, url: str) -> str:
@@ -84,7 +98,9 @@ class Detector:
         """Create the mount. Retry, because a newly unsealed cluster has no leader at first."""
         began = time.monotonic()
         while True:
-            answer = self._session().post(f"{url}/v1/sys/mounts/{MOUNT}", json={"type": "kv", "options": {"version": "2"}}, timeout=30)
+            answer = self._session().post(
+                f"{url}/v1/sys/mounts/{MOUNT}", json={"type": "kv", "options": {"version": "2"}}, timeout=30
+            )
             if "already in use" in answer.text:
                 return
             if answer.status_code < 500 or time.monotonic() > began + timeout:
@@ -123,7 +139,9 @@ class Detector:
                 if answer.ok:
                     self.ledger.written(Write(key, name, began, time.monotonic()))
                     answer = session.get(path, timeout=5)
-                    if (answer.status_code == 404 and self.fresh) or (answer.ok and answer.json()["data"]["data"] != {"key": key}):
+                    if (answer.status_code == 404 and self.fresh) or (
+                        answer.ok and answer.json()["data"]["data"] != {"key": key}
+                    ):
                         self.ledger.unread(key)
                 if answer.ok:
                     continue

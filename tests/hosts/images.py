@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The machines' root file systems: a minimal Debian with systemd, SSH and sudo, built once by debootstrap and cached."""
+"""The machines' root file systems: a minimal Debian with systemd, SSH and sudo, built once by debootstrap and
+cached.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,10 @@ import platform
 import shutil
 import subprocess
 
-PACKAGES = "systemd,systemd-sysv,dbus,openssh-server,python3,sudo,iproute2,procps,ca-certificates,needrestart,logrotate,python3-apt"
+PACKAGES = (
+    "systemd,systemd-sysv,dbus,openssh-server,python3,sudo,"
+    "iproute2,procps,ca-certificates,needrestart,logrotate,python3-apt"
+)
 ADMIN = "admin"
 SETUP = f"""
 useradd --create-home --shell /bin/bash {ADMIN}
@@ -30,8 +35,10 @@ apt-get clean
 # A suite with this suffix has firewalld and ufw, both inactive. debootstrap cannot resolve their dependencies.
 FIREWALLS = "+firewalls"
 FIREWALL_SETUP = """
-printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d  # Nothing may start outside a machine.
-apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends --download-only firewalld ufw
+printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d \
+&& chmod +x /usr/sbin/policy-rc.d  # Nothing may start outside a machine.
+apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends \
+--download-only firewalld ufw
 DEBIAN_FRONTEND=noninteractive unshare --net apt-get install -qq --no-install-recommends firewalld ufw
 systemctl disable firewalld
 rm /usr/sbin/policy-rc.d
@@ -51,7 +58,9 @@ def image(suite: str) -> pathlib.Path:
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "holdfast-hosts"
     cache.mkdir(parents=True, exist_ok=True)
     debian = suite.removesuffix(FIREWALLS)
-    setup = (FIREWALL_SETUP if suite != debian else "") + (SETUP.replace("libssl3", "libssl1.1") if debian == "bullseye" else SETUP)
+    setup = (FIREWALL_SETUP if suite != debian else "") + (
+        SETUP.replace("libssl3", "libssl1.1") if debian == "bullseye" else SETUP
+    )
     found = cache / f"{suite}-{hashlib.sha256((PACKAGES + setup).encode()).hexdigest()[:8]}"
     with open(cache / f".{suite}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -60,7 +69,16 @@ def image(suite: str) -> pathlib.Path:
             partial = cache / f".{suite}"
             shutil.rmtree(partial, ignore_errors=True)  # Left over from an interrupted run.
             # Use a mount namespace, so that no mounts remain in a directory that the next run removes.
-            run("unshare", "--mount", "debootstrap", "--variant=minbase", f"--include={PACKAGES}", debian, str(partial), mirror())
+            run(
+                "unshare",
+                "--mount",
+                "debootstrap",
+                "--variant=minbase",
+                f"--include={PACKAGES}",
+                debian,
+                str(partial),
+                mirror(),
+            )
             run("chroot", str(partial), "sh", "-ec", setup)
             partial.rename(found)
     return found
@@ -69,7 +87,10 @@ def image(suite: str) -> pathlib.Path:
 def mirror() -> str:
     """Return the Debian mirror that this machine's apt uses."""
     about = subprocess.run(
-        ["apt-get", "indextargets", "--format", "$(RELEASE) $(COMPONENT) $(REPO_URI)"], capture_output=True, text=True, check=False
+        ["apt-get", "indextargets", "--format", "$(RELEASE) $(COMPONENT) $(REPO_URI)"],
+        capture_output=True,
+        text=True,
+        check=False,
     )
     own = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
     for line in about.stdout.splitlines():
@@ -80,6 +101,8 @@ def mirror() -> str:
 
 
 def run(*command: str) -> None:
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    done = subprocess.run(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+    )
     if done.returncode:
         raise NoImages(f"{' '.join(command[:3])} failed: {' '.join(done.stdout.splitlines()[-3:])}")

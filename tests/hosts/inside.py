@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A runner for one scenario, as the first process in its namespaces: `python -m hosts.inside SCENARIO PACKAGES PLACE`."""
+"""A runner for one scenario, as the first process in its namespaces: `python -m hosts.inside SCENARIO PACKAGES
+PLACE`.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,8 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
         for name, machine in lab.machines.items():
             if machine.running:
                 log = machine.shell(
-                    "journalctl -n 20 --no-pager -o cat -u holdfast -u openbao -u vault -u 'holdfast-snapshot*'", check=False
+                    "journalctl -n 20 --no-pager -o cat -u holdfast -u openbao -u vault -u 'holdfast-snapshot*'",
+                    check=False,
                 ).stdout
                 print(f"--- {name}:\n{log}")
         if (s3_log := lab.place / "s3" / "log").exists():

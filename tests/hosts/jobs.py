@@ -23,7 +23,10 @@ SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc")
 
 
 class Job(t.NamedTuple):
-    """A launch of a template. `volume` is the directory that is mounted, if any. `credential` has the token and the CA."""
+    """A launch of a template.
+
+    `volume` is the directory that is mounted, if any. `credential` has the token and the CA.
+    """
 
     template: dict[str, t.Any]
     volume: pathlib.Path | None
@@ -32,12 +35,24 @@ class Job(t.NamedTuple):
     @property
     def playbook(self) -> str:
         """Return the name of the collection's playbook that the template imports."""
-        return str(re.findall(r"import_playbook: holdfast\.raft\.(\w+)", (PROJECT / self.template["playbook"]).read_text())[-1])
+        return str(
+            re.findall(r"import_playbook: holdfast\.raft\.(\w+)", (PROJECT / self.template["playbook"]).read_text())[-1]
+        )
 
 
 def prepare() -> None:
-    """Install the Python packages of the execution environment in IMAGE. This needs the network, which a scenario lacks."""
-    done([sys.executable, "-c", "import sys; sys.path[0] = sys.argv[1]; from tools.release import checks; checks.job_image()", str(ROOT)])
+    """Install the Python packages of the execution environment in IMAGE.
+
+    This needs the network, which a scenario lacks.
+    """
+    done(
+        [
+            sys.executable,
+            "-c",
+            "import sys; sys.path[0] = sys.argv[1]; from tools.release import checks; checks.job_image()",
+            str(ROOT),
+        ]
+    )
 
 
 def templates() -> dict[str, dict[str, t.Any]]:
@@ -47,36 +62,80 @@ def templates() -> dict[str, dict[str, t.Any]]:
 
 
 def extra_variables(template: dict[str, t.Any], answers: dict[str, t.Any]) -> dict[str, t.Any]:
-    """Return the template's variables, the survey's defaults and the answers. Raise ValueError if AWX would not take the answers."""
+    """Return the template's variables, the survey's defaults and the answers.
+
+    Raise ValueError if AWX would not take the answers.
+    """
     files = re.findall(r"surveys/\w+\.json", str(template.get("survey_spec")))
-    questions = {question["variable"]: question for file in files for question in json.loads((PROJECT / file).read_text())["spec"]}
-    defaults = {name: question["default"] for name, question in questions.items() if question.get("default") is not None}
+    questions = {
+        question["variable"]: question
+        for file in files
+        for question in json.loads((PROJECT / file).read_text())["spec"]
+    }
+    defaults = {
+        name: question["default"] for name, question in questions.items() if question.get("default") is not None
+    }
     required = {name for name, question in questions.items() if question["required"] and not defaults.get(name)}
     if not required <= set(answers) <= set(questions):
         raise ValueError(f"{template['name']} asks for {sorted(questions)} and requires {sorted(required)}")
     return {**template.get("extra_vars", {}), **defaults, **answers}
 
 
-def run(job: Job, answers: dict[str, t.Any], inventory: str, key: pathlib.Path, packages: Packages) -> tuple[int, str, str]:
-    """Run a job in a sandbox with an empty root. Return its exit status, its output, and the events that AWX would store."""
+def run(
+    job: Job, answers: dict[str, t.Any], inventory: str, key: pathlib.Path, packages: Packages
+) -> tuple[int, str, str]:
+    """Run a job in a sandbox with an empty root.
+
+    Return its exit status, its output, and the events that AWX would store.
+    """
     with tempfile.TemporaryDirectory(dir=key.parent) as name:
         private, (token, ca) = pathlib.Path(name), job.credential
         shutil.copytree(PROJECT, private / "project")
         variables = {**extra_variables(job.template, answers), "awx_job_id": 1}
         files = {
             "inventory/hosts.yml": pathlib.Path(inventory).read_text(),
-            "env/extravars": "".join(f"{name}: {'!unsafe ' * isinstance(one, str)}{json.dumps(one)}\n" for name, one in variables.items()),
-            "env/cmdline": f"-u root{' --diff' * job.template['diff_mode']}{' --check' * (job.template['job_type'] == 'check')}",
+            "env/extravars": "".join(
+                f"{name}: {'!unsafe ' * isinstance(one, str)}{json.dumps(one)}\n" for name, one in variables.items()
+            ),
+            "env/cmdline": (
+                f"-u root{' --diff' * job.template['diff_mode']}{' --check' * (job.template['job_type'] == 'check')}"
+            ),
             "env/ca.pem": ca,
         }
         for path, text in files.items():
             (private / path).parent.mkdir(exist_ok=True)
             (private / path).write_text(text)
         image = IMAGE
-        visible = [*SYSTEM, image, (image / "bin" / "python").resolve().parents[1], packages.collections, *packages.archives.values(), key]
-        command = ["bwrap", "--unshare-pid", "--die-with-parent", "--dev", "/dev", "--proc", "/proc", "--dir", "/tmp", "--dir", "/root"]
+        visible = [
+            *SYSTEM,
+            image,
+            (image / "bin" / "python").resolve().parents[1],
+            packages.collections,
+            *packages.archives.values(),
+            key,
+        ]
+        command = [
+            "bwrap",
+            "--unshare-pid",
+            "--die-with-parent",
+            "--dev",
+            "/dev",
+            "--proc",
+            "/proc",
+            "--dir",
+            "/tmp",
+            "--dir",
+            "/root",
+        ]
         command += [word for path in dict.fromkeys(map(str, visible)) for word in ("--ro-bind-try", path, path)]
-        command += ["--bind", name, "/runner", *(["--bind", str(job.volume), MOUNT] if job.volume else []), "--chdir", "/runner"]
+        command += [
+            "--bind",
+            name,
+            "/runner",
+            *(["--bind", str(job.volume), MOUNT] if job.volume else []),
+            "--chdir",
+            "/runner",
+        ]
         environment = {
             "PATH": f"{image}/bin:/usr/bin:/bin",
             "HOME": "/root",
@@ -90,6 +149,8 @@ def run(job: Job, answers: dict[str, t.Any], inventory: str, key: pathlib.Path, 
             "VAULT_CACERT": "/runner/env/ca.pem" if ca else "",
         }
         command += ["ansible-runner", "run", "/runner", "-p", job.template["playbook"], "-i", "job"]
-        ended = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        ended = subprocess.run(
+            command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        )
         events = "".join(path.read_text() for path in private.glob("artifacts/job/job_events/*"))
         return ended.returncode, ended.stdout + ended.stderr, events

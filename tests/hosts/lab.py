@@ -81,7 +81,9 @@ class Lab:
         return machine
 
     def succeed(self, cluster: str) -> None:
-        """Put the members and their variables into the group `old`, and begin another cluster, which has no hosts yet."""
+        """Put the members and their variables into the group `old`, and begin another cluster, which has no hosts
+        yet.
+        """
         inventory = self._hosts()["all"]
         self.former = {**inventory["children"][self.service], "vars": inventory["vars"]}
         self.cluster, self.members = cluster, []
@@ -100,7 +102,9 @@ class Lab:
 
     @property
     def home(self) -> pathlib.Path:
-        """Return the administrator's home directory on the current controller, where the collection stores keys and certificates."""
+        """Return the administrator's home directory on the current controller, where the collection stores keys and
+        certificates.
+        """
         path = self.place / "controllers" / self.controller
         path.mkdir(parents=True, exist_ok=True)
         return path
@@ -122,8 +126,16 @@ class Lab:
         return f"https://{self.machines[name].address}:8200"
 
     def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False, check: bool = False) -> Play:
-        """Run a playbook of the installed collection, or a playbook file, as an administrator would, and wait for it."""
-        command = [str(PROGRAMS / "ansible-playbook"), *self._arguments(playbook), "-e", json.dumps(variables), *["--check"] * check]
+        """Run a playbook of the installed collection, or a playbook file, as an administrator would, and wait for
+        it.
+        """
+        command = [
+            str(PROGRAMS / "ansible-playbook"),
+            *self._arguments(playbook),
+            "-e",
+            json.dumps(variables),
+            *["--check"] * check,
+        ]
         began = time.monotonic()
         done = subprocess.run(
             command,
@@ -161,7 +173,10 @@ class Lab:
         return Play(began, time.monotonic(), sum(int(count) for _host, count in RECAP.findall(output)), output)
 
     def volume(self, name: str) -> pathlib.Path:
-        """Return a directory for jobs to mount, which is linked into the administrator's home. That home itself is in memory."""
+        """Return a directory for jobs to mount, which is linked into the administrator's home.
+
+        That home itself is in memory.
+        """
         path = self.packages.collections.with_name(f"volume-{self.place.name}-{name}")
         if not path.exists():
             path.mkdir()
@@ -214,18 +229,25 @@ class Lab:
         }
         children = {self.service: group(self.members), **({"old": self.former} if self.former else {})}
         if self.service == OURS:
-            common["holdfast_release" if self.release in THEIRS else "holdfast_node_archive"] = str(self.packages.archives[self.release])
+            common["holdfast_release" if self.release in THEIRS else "holdfast_node_archive"] = str(
+                self.packages.archives[self.release]
+            )
             children["holdfast_retired"] = group(self.retired)
         return {"all": {"vars": {**common, **self.variables}, "children": children}}
 
     def _environment(self) -> dict[str, str]:
-        kept = {name: value for name, value in os.environ.items() if not name.startswith(("ANSIBLE_", "VAULT_", "BAO_", "HOLDFAST_"))}
+        kept = {
+            name: value
+            for name, value in os.environ.items()
+            if not name.startswith(("ANSIBLE_", "VAULT_", "BAO_", "HOLDFAST_"))
+        }
         return {
             **kept,
             "HOME": str(self.home),
             "ANSIBLE_HOME": str(self.home / ".ansible"),
             "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections_of(self.release)),
-            "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # Only examples have it. Naming it hides this machine's configuration.
+            # Only examples have it. Naming it hides this machine's configuration.
+            "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),
             # A socket below the home can exceed the limit for its path. Each scenario has its own /run.
             "ANSIBLE_SSH_CONTROL_PATH_DIR": f"/run/ansible-{self.controller}",
             "ANSIBLE_PIPELINING": "true",

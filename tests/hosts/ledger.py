@@ -46,7 +46,10 @@ class Ledger:
             self._wrong.append(key)
 
     def refused(self, server: str, said: str, sealed: bool) -> None:
-        """Record a failed request. `sealed` means that the server could not have served it, because it was sealed or down."""
+        """Record a failed request.
+
+        `sealed` means that the server could not have served it, because it was sealed or down.
+        """
         with self._lock:
             self._said[server] = said
             if sealed:
@@ -72,20 +75,28 @@ class Ledger:
             return self._said.get(server, "it was never asked")
 
     def gaps(self, since: float, unsealed: bool = False) -> list[Span]:
-        """Return the gaps between acknowledged writes on any server that end after `since`. The longest gap is the outage.
+        """Return the gaps between acknowledged writes on any server that end after `since`.
+
+        The longest gap is the outage.
 
         With `unsealed`, ignore the time before all servers were running and unsealed.
         """
         with self._lock:
             ended = sorted(write.ended for write in self._writes)
             least = max([since, *self._out.values()]) if unsealed else 0.0
-        return [Span(max(before, least), after) for before, after in itertools.pairwise(ended) if after > max(since, least)]
+        return [
+            Span(max(before, least), after) for before, after in itertools.pairwise(ended) if after > max(since, least)
+        ]
 
-    def faults(self, stored: set[str], asked: float, saved: Span | None = None, restored: Span | None = None) -> list[str]:
-        """Return the errors in the set of keys that the cluster held at time `asked`. Every write acknowledged earlier must be present.
+    def faults(
+        self, stored: set[str], asked: float, saved: Span | None = None, restored: Span | None = None
+    ) -> list[str]:
+        """Return the errors in the set of keys that the cluster held at time `asked`.
 
-        After a restore, the cluster must have every write acknowledged before the snapshot, and none made between the snapshot and the
-        restore.
+        Every write acknowledged earlier must be present.
+
+        After a restore, the cluster must have every write acknowledged before the snapshot, and none made between the
+        snapshot and the restore.
         """
         with self._lock:
             writes, wrong = list(self._writes), list(self._wrong)

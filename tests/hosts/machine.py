@@ -11,7 +11,8 @@ import time
 from .cgroups import joined
 from .images import ADMIN
 
-REBOOTED = 133  # The exit status of systemd-nspawn on reboot. With --keep-unit, the caller must start the machine again.
+# The exit status of systemd-nspawn on reboot. With --keep-unit, the caller must start the machine again.
+REBOOTED = 133
 BRIDGE = "lab"
 
 
@@ -22,7 +23,9 @@ class MachineFailed(Exception):
 class Machine:
     """A machine whose disk in `place` overlays `layers`, topmost first. Use it only inside the lab's namespaces."""
 
-    def __init__(self, name: str, address: str, layers: list[pathlib.Path], place: pathlib.Path, key: pathlib.Path) -> None:
+    def __init__(
+        self, name: str, address: str, layers: list[pathlib.Path], place: pathlib.Path, key: pathlib.Path
+    ) -> None:
         self.name, self.address, self.key = name, address, key
         self.root = place / "root"
         self._console = place / "console"
@@ -50,15 +53,34 @@ class Machine:
         threading.Thread(target=self._keep, daemon=True).start()
 
     def _keep(self) -> None:
-        command = ["systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit", "--resolv-conf=off", "--console=pipe"]
+        command = [
+            "systemd-nspawn",
+            "--quiet",
+            "--boot",
+            "--register=no",
+            "--keep-unit",
+            "--resolv-conf=off",
+            "--console=pipe",
+        ]
         command += ["--capability=CAP_IPC_LOCK,CAP_NET_ADMIN"]  # Root has these on a real host.
-        command += ["--directory", str(self.root), "--machine", self.name, f"--network-namespace-path=/run/netns/{self.name}"]
+        command += [
+            "--directory",
+            str(self.root),
+            "--machine",
+            self.name,
+            f"--network-namespace-path=/run/netns/{self.name}",
+        ]
         command, environment = joined(self.root.parent, command)
         code = REBOOTED
         while code == REBOOTED:
             with open(self._console, "ab") as console:
                 self._process = subprocess.Popen(
-                    command, env=environment, stdin=subprocess.DEVNULL, stdout=console, stderr=subprocess.STDOUT, start_new_session=True
+                    command,
+                    env=environment,
+                    stdin=subprocess.DEVNULL,
+                    stdout=console,
+                    stderr=subprocess.STDOUT,
+                    start_new_session=True,
                 )
             code = self._process.wait()
 
@@ -67,12 +89,23 @@ class Machine:
         deadline = time.monotonic() + timeout
         while self.shell("true", check=False).returncode:
             if time.monotonic() > deadline:
-                raise MachineFailed(f"{self.name} does not answer over SSH; its console says: {self._console.read_text()[-2000:]}")
+                raise MachineFailed(
+                    f"{self.name} does not answer over SSH; its console says: {self._console.read_text()[-2000:]}"
+                )
             time.sleep(0.2)
 
     def shell(self, command: str, check: bool = True) -> subprocess.CompletedProcess[str]:
         """Run a command as root over SSH."""
-        options = ["-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=2"]
+        options = [
+            "-o",
+            "StrictHostKeyChecking=no",
+            "-o",
+            "UserKnownHostsFile=/dev/null",
+            "-o",
+            "LogLevel=ERROR",
+            "-o",
+            "ConnectTimeout=2",
+        ]
         ssh = ["ssh", "-i", str(self.key), *options, f"{ADMIN}@{self.address}", "sudo", "sh"]
         done = subprocess.run(ssh, input=command, capture_output=True, text=True, check=False)
         if check and done.returncode:

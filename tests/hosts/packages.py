@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The files that must be prepared before the network is isolated: images, the installed collection and the server archive."""
+"""The files that must be prepared before the network is isolated: images, the installed collection and the server
+archive.
+"""
 
 from __future__ import annotations
 
@@ -54,14 +56,19 @@ class Packages:
     @classmethod
     def load(cls, text: str) -> Packages:
         about = json.loads(text)
-        images, archives = ({name: pathlib.Path(path) for name, path in about[kind].items()} for kind in ("images", "archives"))
+        images, archives = (
+            {name: pathlib.Path(path) for name, path in about[kind].items()} for kind in ("images", "archives")
+        )
         return cls(images, pathlib.Path(about["collections"]), archives, pathlib.Path(about["live"]))
 
 
-def prepare(work: pathlib.Path, suites: set[str], releases: set[str], programs: dict[str, str], services: set[str]) -> Packages:
+def prepare(
+    work: pathlib.Path, suites: set[str], releases: set[str], programs: dict[str, str], services: set[str]
+) -> Packages:
     """Build the artefact from this checkout and install it in `work`. The results of slow steps are cached.
 
-    `programs` maps the releases in THEIRS to OpenBao or Vault binaries. The LIVE binary is installed under each name in `services`.
+    `programs` maps the releases in THEIRS to OpenBao or Vault binaries. The LIVE binary is installed under each name in
+    `services`.
     """
     images = {suite: image(suite) for suite in sorted(suites)}
     install(ROOT, work)
@@ -120,7 +127,15 @@ def archive(source: pathlib.Path, checkout: pathlib.Path = ROOT) -> pathlib.Path
     """Build the server archive for the machines from `source`, as `make dist` does in `checkout`."""
     builder = checkout / "roles" / "holdfast_node" / "files" / "build_archive.py"
     targets = [f"--target={target}" for target in TARGETS]
-    command = [sys.executable, str(builder), "--source", str(source), "--cache", str(ROOT / ".state" / "cache"), *targets]
+    command = [
+        sys.executable,
+        str(builder),
+        "--source",
+        str(source),
+        "--cache",
+        str(ROOT / ".state" / "cache"),
+        *targets,
+    ]
     return pathlib.Path(json.loads(done(command))["path"])
 
 

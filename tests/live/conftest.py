@@ -65,7 +65,9 @@ class Bao:
 
     def join(self, node_id: str, leader: str, **more: t.Any) -> dict[str, t.Any]:
         """Run raft_join and return its result."""
-        wish = self.options(node_id, node_id=node_id, leader_api_addr=self[leader].url, cluster_url=self.urls(leader), **self.keys)
+        wish = self.options(
+            node_id, node_id=node_id, leader_api_addr=self[leader].url, cluster_url=self.urls(leader), **self.keys
+        )
         return run_module(raft_join.main, {**wish, "url": self[node_id].url, "leader_ca_cert_file": self.ca, **more})
 
 
@@ -75,7 +77,9 @@ def pytest_runtest_makereport(item: pytest.Item) -> t.Generator[None, pytest.Tes
     report = yield
     if report.failed and (found := getattr(item, "funcargs", {}).get("bao")):
         for log in sorted(found.place.glob("*/log")):
-            report.sections.append((f"log of {log.parent.name}", "\n".join(log.read_text(errors="replace").splitlines()[-25:])))
+            report.sections.append(
+                (f"log of {log.parent.name}", "\n".join(log.read_text(errors="replace").splitlines()[-25:]))
+            )
     return report
 
 

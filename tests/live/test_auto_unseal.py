@@ -31,7 +31,9 @@ def seal(tmp_path: pathlib.Path) -> t.Iterator[dict[str, str]]:
         yield settings
 
 
-def test_a_cluster_with_a_transit_seal_is_managed_without_leaking_secrets(tmp_path: pathlib.Path, seal: dict[str, str]) -> None:
+def test_a_cluster_with_a_transit_seal_is_managed_without_leaking_secrets(
+    tmp_path: pathlib.Path, seal: dict[str, str]
+) -> None:
     path = release(os.environ["BAO_BIN"], tmp_path)
     cluster = LocalCluster(tmp_path / "state", str(path))
     log = tmp_path / "audit" / "requests.log"
@@ -56,7 +58,9 @@ def test_a_cluster_with_a_transit_seal_is_managed_without_leaking_secrets(tmp_pa
         wish = {"url": cluster.url("n1"), "ca_cert": str(cluster.ca_cert), "token_file": str(cluster.shares_file)}
         assert not run_module(audit_devices.main, {**wish, "devices": [device]})["changed"]
         with pytest.raises(ModuleFailed, match="there is an audit device file/ with another type or other options"):
-            run_module(audit_devices.main, {**wish, "devices": [{"type": "file", "options": {"file_path": "/dev/null"}}]})
+            run_module(
+                audit_devices.main, {**wish, "devices": [{"type": "file", "options": {"file_path": "/dev/null"}}]}
+            )
     finally:
         path.unlink()
         cluster.archive = ""  # Without an archive, the playbook detects the installed product.

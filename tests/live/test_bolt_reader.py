@@ -16,7 +16,9 @@ import pytest
 import requests
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True
+    )
 
 from framework.processes import ServerProcess
 from framework.waiting import until
@@ -43,7 +45,9 @@ def started(bao: Bao, name: str, **storage: str) -> tuple[ServerProcess, request
     server = bao.add(name)
     server.configuration["storage"]["raft"].update(storage)
     keys = server.home / "init.json"
-    run_module(raft_bootstrap.main, {"url": server.start().url, "unseal": True, "shares_file": str(keys), "ca_cert": bao.ca})
+    run_module(
+        raft_bootstrap.main, {"url": server.start().url, "unseal": True, "shares_file": str(keys), "ca_cert": bao.ca}
+    )
     session = requests.Session()
     session.headers["X-Vault-Token"] = json.loads(keys.read_text())["root_token"]
     until(lambda: session.get(f"{server.url}/v1/sys/mounts").ok)
@@ -136,7 +140,9 @@ def test_an_empty_log_has_the_position_of_its_snapshot(bao: Bao) -> None:
         (None, "cannot be read: No such file"),
     ],
 )
-def test_a_damaged_file_is_reported(copy: pathlib.Path, name: str, damage: t.Callable[[bytes], bytes] | None, message: str) -> None:
+def test_a_damaged_file_is_reported(
+    copy: pathlib.Path, name: str, damage: t.Callable[[bytes], bytes] | None, message: str
+) -> None:
     if damage:
         (copy / name).write_bytes(damage((copy / name).read_bytes()))
     else:

@@ -10,7 +10,9 @@ import typing as t
 import pytest
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: snapshots are not tried on it", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: snapshots are not tried on it", allow_module_level=True
+    )
 
 import requests
 from framework.processes import FAST_ELECTION, ServerProcess
@@ -28,11 +30,20 @@ def keys(bao: Bao, name: str) -> str:
 
 def started(bao: Bao, name: str, key: str = "") -> ServerProcess:
     """Start a new server. If `key` is given, seal it with that transit key on the server `keeper`."""
-    # Autopilot keeps its default intervals. Vault 2.0.1 can deadlock if a restore stops autopilot just as an interval ends.
+    # Autopilot keeps its default intervals. Vault 2.0.1 can deadlock if a restore stops autopilot just as an interval
+    # ends.
     server = bao.add(name, FAST_ELECTION)
     if key:
         token = json.loads((bao.place / "keeper.json").read_text())["root_token"]
-        seal = {"transit": {"address": bao["keeper"].url, "token": token, "key_name": key, "mount_path": "transit/", "tls_ca_cert": bao.ca}}
+        seal = {
+            "transit": {
+                "address": bao["keeper"].url,
+                "token": token,
+                "key_name": key,
+                "mount_path": "transit/",
+                "tls_ca_cert": bao.ca,
+            }
+        }
         server.configuration["seal"] = seal
     return server.start()
 
@@ -59,7 +70,14 @@ def saved(bao: Bao, name: str) -> str:
 
 
 def restore(bao: Bao, name: str, path: str, check: bool = False, **options: t.Any) -> dict[str, t.Any]:
-    wish = {"url": [bao[name].url], "token_file": keys(bao, name), "path": path, "state": "restored", "wait_timeout": 60, **options}
+    wish = {
+        "url": [bao[name].url],
+        "token_file": keys(bao, name),
+        "path": path,
+        "state": "restored",
+        "wait_timeout": 60,
+        **options,
+    }
     return run_module(raft_snapshot.main, wish, check)
 
 
@@ -85,11 +103,14 @@ def test_harmful_restores_are_refused(bao: Bao) -> None:
 
     assert restore(bao, "shares", of_shares, **theirs, take_over=True)["foreign"]
     assert restore(bao, "same-key", of_transit, take_over=True)["changed"]
-    for name, path in (("first", of_transit), ("keeper", of_shares)):  # Each cluster's own snapshot works, even after a restart.
+    # Each cluster's own snapshot works, even after a restart.
+    for name, path in (("first", of_transit), ("keeper", of_shares)):
         bao[name].stop()
         bao[name].start()
         if name == "keeper":
-            run_module(raft_bootstrap.main, {"url": bao[name].url, "shares_file": keys(bao, name), "unseal": True, **ONE})
+            run_module(
+                raft_bootstrap.main, {"url": bao[name].url, "shares_file": keys(bao, name), "unseal": True, **ONE}
+            )
         assert restore(bao, name, path, force=True)["changed"]
 
 
@@ -99,7 +120,8 @@ def test_a_transit_seal_unseals_only_on_restart(bao: Bao, monkeypatch: pytest.Mo
     monkeypatch.setattr(raft_unseal, "AUTO_UNSEAL_TIMEOUT_S", 2.0)
     server = bao["same-key"]
     seal = {"url": [server.url], "token_file": keys(bao, "first")}
-    opened = {"url": [server.url], "shares_file": keys(bao, "first")}  # These are recovery keys, which cannot unseal a server.
+    # These are recovery keys, which cannot unseal a server.
+    opened = {"url": [server.url], "shares_file": keys(bao, "first")}
     for check in (True, False):
         assert run_module(raft_seal.main, seal, check)["sealed"] == [server.url]
         assert "unseals only when it is restarted" in said.pop()

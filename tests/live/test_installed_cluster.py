@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the playbooks on three unmanaged OpenBao or Vault servers. The tests depend on each other and run in order."""
+"""Tests of the playbooks on three unmanaged OpenBao or Vault servers.
+
+The tests depend on each other and run in order.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,10 @@ import pytest
 import yaml
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: the playbooks are not tried on it", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: the playbooks are not tried on it",
+        allow_module_level=True,
+    )
 
 from framework.installed import Installed, Writer
 
@@ -51,12 +57,17 @@ def test_playbooks_that_install_or_remove_servers_are_refused(cluster: Installed
     before = digests(cluster)
     for playbook in ("build", "grow", "upgrade", "rotate_certificates", "clean", "decommission"):
         done = cluster.play(playbook, "-e", "holdfast_clean=production", "-e", "holdfast_confirm=production")
-        assert (done.status, "and this playbook installs and removes servers of holdfast; nothing was changed" in done.text) == (2, True)
+        assert (
+            done.status,
+            "and this playbook installs and removes servers of holdfast; nothing was changed" in done.text,
+        ) == (2, True)
     bare = {host: {**values, "holdfast_service": ""} for host, values in cluster.group["hosts"].items()}
     kept, cluster.group["hosts"] = cluster.group["hosts"], bare
     for playbook in ("build", "shrink", "rolling_restart"):
         done = cluster.play(playbook)
-        assert (done.status, "set holdfast_service to their systemd unit, such as vault" in done.text) == (2, True), done.text
+        assert (done.status, "set holdfast_service to their systemd unit, such as vault" in done.text) == (2, True), (
+            done.text
+        )
     cluster.group["hosts"] = kept
     assert (digests(cluster), [cluster.calls(host) for host in cluster.hosts][1:]) == (before, [["start"]] * 2)
 
@@ -126,12 +137,18 @@ def test_a_server_failure_stops_a_rolling_restart(cluster: Installed) -> None:
     stop = {"ansible.builtin.command": f"systemctl stop {other}", "when": f"inventory_hostname == '{first}'"}
     after.write_text(json.dumps([stop]))
     done = cluster.play("rolling_restart", "-e", f"holdfast_after_host={after}", "-e", "holdfast_wait_timeout=30")
-    assert (done.status, [cluster.calls(host) for host in (first, other, leader)]) == (2, [["restart"], ["stop"], []]), done.text
+    assert (done.status, [cluster.calls(host) for host in (first, other, leader)]) == (
+        2,
+        [["restart"], ["stop"], []],
+    ), done.text
     assert "nothing more was restarted. Look at the log of that server" in done.text, done.text
     done = cluster.play("status")
     assert (done.status, "Next: systemctl start vault" in done.text) == (2, True), done.text
     done = cluster.play("rolling_restart")
-    refused = f"1 of the 2 other voters would be left, and 2 are needed ({cluster.hosts[other]} does not respond); nothing was changed"
+    refused = (
+        f"1 of the 2 other voters would be left, and 2 are needed ({cluster.hosts[other]} does not respond); nothing "
+        "was changed"
+    )
     assert (done.status, refused in done.text) == (2, True), done.text
     cluster.systemctl("start", other)
     assert cluster.play("unseal").status == 0
@@ -156,9 +173,16 @@ def test_a_removed_server_keeps_its_files(cluster: Installed, tmp_path: pathlib.
     assert cluster.play("shrink", "--check", *option).status == 0
     assert len(cluster.members()) == 3
     done = cluster.play("shrink", *option, *limited(cluster, "holdfast-members"))
-    assert (done.status, cluster.members()) == (0, {node_id for host, node_id in cluster.hosts.items() if host != gone}), done.text
+    assert (done.status, cluster.members()) == (
+        0,
+        {node_id for host, node_id in cluster.hosts.items() if host != gone},
+    ), done.text
     place = cluster.place / "units" / gone
-    assert (cluster.calls(gone)[-1], (place / "disabled").exists(), any((place / "data").iterdir())) == ("stop", True, True)
+    assert (cluster.calls(gone)[-1], (place / "disabled").exists(), any((place / "data").iterdir())) == (
+        "stop",
+        True,
+        True,
+    )
     assert digests(cluster) == before
 
 
@@ -173,13 +197,18 @@ def test_recovery_from_permanent_quorum_loss(cluster: Installed) -> None:
         if "docs/quorum-loss.md" in done.text:
             break
     assert (done.status, f"{lost} at {cluster.urls[lost]} is stopped" in done.text) == (2, True), done.text
-    assert "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)" in done.text, done.text
+    assert (
+        "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+        in done.text
+    ), done.text
     cluster.systemctl("stop", left)
     unit = cluster.place / "units" / left
     (sample,) = blocks("json", "quorum-loss.md")
     (peer,) = json.loads(sample)
     address = json.loads((unit / "server.json").read_text())["cluster_addr"].removeprefix("https://")
-    (unit / "data" / "raft" / "peers.json").write_text(json.dumps([{**peer, "id": cluster.hosts[left], "address": address}]))
+    (unit / "data" / "raft" / "peers.json").write_text(
+        json.dumps([{**peer, "id": cluster.hosts[left], "address": address}])
+    )
     cluster.systemctl("start", left)
     assert cluster.play("unseal", "--limit", left).status == 0
     assert cluster.ask("GET", "kv/last", host=left).json()["data"] == {"v": "kept"}
@@ -189,12 +218,16 @@ def test_recovery_from_permanent_quorum_loss(cluster: Installed) -> None:
 @pytest.mark.skipif("vault" in os.environ["BAO_BIN"], reason="Vault has no static seal")
 def test_auto_unseal_servers_restart_without_unseal_keys(tmp_path: pathlib.Path) -> None:
     """A restart also unseals servers that the seal playbook has sealed."""
-    cluster = Installed(tmp_path, seal={"static": {"current_key_id": "one", "current_key": base64.b64encode(bytes(range(32))).decode()}})
+    cluster = Installed(
+        tmp_path, seal={"static": {"current_key_id": "one", "current_key": base64.b64encode(bytes(range(32))).decode()}}
+    )
     try:
         cluster.begin()
         cluster.variables["holdfast_shares_file"] = str(tmp_path / "none.json")
         done = cluster.play("rolling_restart")
-        assert (done.status, [cluster.calls(host) for host in cluster.hosts]) == (0, [["start", "restart"]] * 3), done.text
+        assert (done.status, [cluster.calls(host) for host in cluster.hosts]) == (0, [["start", "restart"]] * 3), (
+            done.text
+        )
         assert cluster.play("status").status == 0
         done = cluster.play("seal")
         assert (done.status, "unseals only when it is restarted" in done.text) == (0, True), done.text

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests in which an unmanaged OpenBao or Vault cluster is broken, and repaired by following only what `status` prints."""
+"""Tests in which an unmanaged OpenBao or Vault cluster is broken, and repaired by following only what `status`
+prints.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +36,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Installed]:
 @pytest.fixture
 def operator(cluster: Installed) -> Operator:
     cluster.write_inventory()
-    return Operator(lambda: ["ansible-playbook", "-i", "production.yml", "holdfast.raft.status"], cluster.environment, cluster.place)
+    return Operator(
+        lambda: ["ansible-playbook", "-i", "production.yml", "holdfast.raft.status"], cluster.environment, cluster.place
+    )
 
 
 def follower(cluster: Installed) -> str:
@@ -63,7 +67,9 @@ def test_a_member_that_came_back_empty_joins_again(cluster: Installed, operator:
 
 
 def test_a_removed_server_joins_again(cluster: Installed, operator: Operator) -> None:
-    cluster.ask("POST", "sys/storage/raft/remove-peer", {"server_id": cluster.hosts[follower(cluster)]}).raise_for_status()
+    cluster.ask(
+        "POST", "sys/storage/raft/remove-peer", {"server_id": cluster.hosts[follower(cluster)]}
+    ).raise_for_status()
     operator.repairs("has been removed from its cluster")
 
 

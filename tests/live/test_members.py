@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests with sealed, stopped and lost members whose node IDs are not host names. The tests depend on each other and run in order."""
+"""Tests with sealed, stopped and lost members whose node IDs are not host names.
+
+The tests depend on each other and run in order.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +14,22 @@ import pytest
 import yaml
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: lost members are not tried on it", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: lost members are not tried on it",
+        allow_module_level=True,
+    )
 
 import requests
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_gate, raft_info, raft_peer, raft_step_down, raft_unseal
+from ansible_collections.holdfast.raft.plugins.modules import (
+    raft_bootstrap,
+    raft_gate,
+    raft_info,
+    raft_peer,
+    raft_step_down,
+    raft_unseal,
+)
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.inventory.test_cluster_inventory import listed, plain
@@ -26,7 +39,9 @@ ALL = FIRST, SECOND, THIRD = ("vault/0", "vault/1", "vault/2")
 
 def members(bao: Bao, *node_ids: str) -> dict[str, t.Any]:
     """Return the leader's view of each member."""
-    return {member["node_id"]: member for member in run_module(raft_info.main, bao.options(*(node_ids or ALL)))["members"]}
+    return {
+        member["node_id"]: member for member in run_module(raft_info.main, bao.options(*(node_ids or ALL)))["members"]
+    }
 
 
 def test_the_error_names_the_option_that_a_join_lacks(bao: Bao) -> None:
@@ -39,7 +54,9 @@ def test_the_error_names_the_option_that_a_join_lacks(bao: Bao) -> None:
 
 def test_the_inventory_has_sealed_and_stopped_members(bao: Bao) -> None:
     """OpenBao and Vault forget such a member's address after a few seconds."""
-    (bao.place / "a.holdfast.yml").write_text(yaml.safe_dump({"plugin": "holdfast.raft.cluster", "url": bao.urls(*ALL)}))
+    (bao.place / "a.holdfast.yml").write_text(
+        yaml.safe_dump({"plugin": "holdfast.raft.cluster", "url": bao.urls(*ALL)})
+    )
     leader = next(node_id for node_id, member in members(bao).items() if member["state"] == "leader")
     gone = next(node_id for node_id in ALL if node_id != leader)
     urls = {node_id: bao[node_id].url for node_id in ALL}
@@ -49,7 +66,10 @@ def test_the_inventory_has_sealed_and_stopped_members(bao: Bao) -> None:
             bao[gone].start()
         until(lambda: not members(bao, leader)[gone]["api_address"])
         found, said = listed(bao.place, "a.holdfast.yml", BAO_TOKEN=bao.token)
-        hosts = {name: {key: plain(value) for key, value in host.items()} for name, host in found["_meta"]["hostvars"].items()}
+        hosts = {
+            name: {key: plain(value) for key, value in host.items()}
+            for name, host in found["_meta"]["hostvars"].items()
+        }
         assert {name: host["holdfast_node_api_addr"] for name, host in hosts.items()} == urls, said
         assert hosts[gone]["holdfast_sealed"] is sealed
         assert found.get("holdfast_sealed_servers", {}).get("hosts", []) == [gone] * starts
@@ -59,7 +79,10 @@ def test_the_inventory_has_sealed_and_stopped_members(bao: Bao) -> None:
 
 
 def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
-    """Nothing is removed or restarted without a quorum. The last server recovers once it is configured as the only member."""
+    """Nothing is removed or restarted without a quorum.
+
+    The last server recovers once it is configured as the only member.
+    """
     headers = {"X-Vault-Token": bao.token}
     last = f"{bao[THIRD].url}/v1/cubbyhole/last"
     requests.put(last, json={"a": "b"}, headers=headers, timeout=20).raise_for_status()

@@ -15,7 +15,10 @@ import typing as t
 import pytest
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: the modules are not tried on it", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: the modules are not tried on it",
+        allow_module_level=True,
+    )
 
 from framework.keepers import Keeper
 from framework.waiting import until
@@ -78,7 +81,9 @@ def test_leadership_moves_and_the_leader_leaves(bao: Bao) -> None:
     assert run_module(raft_step_down.main, bao.options(*ALL, node_ids=["n1"]))["leader"] in ("n2", "n3")
     members = {node_id: bao[node_id].url for node_id in ALL}
     run_module(raft_gate.main, {**bao.options(*ALL), "members": members, "node_id": "n1", "state": "dispensable"})
-    (leader,) = (m["node_id"] for m in run_module(raft_info.main, bao.options(*ALL))["members"] if m["state"] == "leader")
+    (leader,) = (
+        m["node_id"] for m in run_module(raft_info.main, bao.options(*ALL))["members"] if m["state"] == "leader"
+    )
     gone = run_module(raft_peer.main, bao.options(*ALL, node_ids=[leader], state="absent"))
     assert gone["steps"][-1] == f"remove {leader}"
     bao[leader].wipe()
@@ -137,13 +142,21 @@ def test_snapshots_of_the_same_and_another_cluster_are_restored(bao: Bao) -> Non
     assert run_module(raft_snapshot.main, bao.options(*ALL, path=path, state="restored", **bao.keys))["changed"]
     assert run_module(acl_policy.main, late)["changed"], "it is not in the snapshot"
 
-    other = {"url": bao["m1"].url, "shares_file": str(bao.place / "other.json"), "unseal": True, "secret_shares": 1, "secret_threshold": 1}
+    other = {
+        "url": bao["m1"].url,
+        "shares_file": str(bao.place / "other.json"),
+        "unseal": True,
+        "secret_shares": 1,
+        "secret_threshold": 1,
+    }
     run_module(raft_bootstrap.main, other)
     restored = {"url": bao.urls("m1"), "token_file": other["shares_file"], "path": path, "state": "restored"}
     with pytest.raises(ModuleFailed, match=r"force|another cluster"):
         run_module(raft_snapshot.main, {**restored, **bao.keys})
     with pytest.raises(ModuleFailed, match="stays sealed until it is restarted"):  # The threshold changes from 1 to 3.
-        run_module(raft_snapshot.main, {**restored, **bao.keys, "force": True, "take_over": True, "backup_dir": str(bao.place)})
+        run_module(
+            raft_snapshot.main, {**restored, **bao.keys, "force": True, "take_over": True, "backup_dir": str(bao.place)}
+        )
     bao["m1"].stop()
     bao["m1"].start()
     assert run_module(raft_unseal.main, {"url": bao.urls("m1"), **bao.keys})["changed"]
@@ -160,7 +173,9 @@ def test_a_restore_completes_while_clients_write(bao: Bao) -> None:
         client = Client(leader.url, leader.settings)  # Each writer has its own connection.
         while not over.is_set():
             with contextlib.suppress(RaftError):
-                client.put("sys/policies/acl/busy", {"policy": f'path "{time.monotonic()}" {{ capabilities = ["read"] }}'})
+                client.put(
+                    "sys/policies/acl/busy", {"policy": f'path "{time.monotonic()}" {{ capabilities = ["read"] }}'}
+                )
                 written.append(threading.get_ident())
 
     def all_write() -> bool:
@@ -173,7 +188,9 @@ def test_a_restore_completes_while_clients_write(bao: Bao) -> None:
         writer.start()
     try:
         assert all_write()
-        assert run_module(raft_snapshot.main, bao.options(*ALL, path=path, state="restored", wait_timeout=60))["changed"]
+        assert run_module(raft_snapshot.main, bao.options(*ALL, path=path, state="restored", wait_timeout=60))[
+            "changed"
+        ]
         assert all_write(), "the restore has ended none of them"
     finally:
         over.set()

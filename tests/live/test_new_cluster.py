@@ -10,7 +10,9 @@ import typing as t
 import pytest
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True
+    )
 
 from framework.processes import FAST
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One table of roles and requests must get the same verdicts and certificates from holdfast and from OpenBao or Vault."""
+"""One table of roles and requests must get the same verdicts and certificates from holdfast and from OpenBao or
+Vault.
+"""
 
 from __future__ import annotations
 
@@ -26,9 +28,20 @@ ROLES = {
     "default": {},
     "bare": {**DOMAIN, "allow_bare_domains": True, "allow_localhost": False, "allow_ip_sans": False},
     "below": {**DOMAIN, "allow_subdomains": True, "max_ttl": "2h"},
-    "no-wildcards": {**DOMAIN, "allow_subdomains": True, "allow_wildcard_certificates": False, "cn_validations": "hostname"},
+    "no-wildcards": {
+        **DOMAIN,
+        "allow_subdomains": True,
+        "allow_wildcard_certificates": False,
+        "cn_validations": "hostname",
+    },
     "globs": {"allowed_domains": "a*.example.com,*@example.com", "allow_glob_domains": True, "use_csr_sans": False},
-    "free-name": {**DOMAIN, "allow_subdomains": True, "cn_validations": "disabled", "require_cn": False, "use_csr_common_name": False},
+    "free-name": {
+        **DOMAIN,
+        "allow_subdomains": True,
+        "cn_validations": "disabled",
+        "require_cn": False,
+        "use_csr_common_name": False,
+    },
     "any": {**ANY, "key_bits": 384},
     "any-text": {**ANY, "enforce_hostnames": False},
     "others": {
@@ -80,10 +93,17 @@ ALTERNATIVES = [
     x509.OtherName(x509.ObjectIdentifier(UPN), b"\x0c\x0da@example.com"),
 ]
 # Vault differs from OpenBao in these.
-AS_OPENBAO = [{"common_name": "A.example.com"}, {"common_name": "a*.example.com"}, {**HOST, "alt_names": "a_b.evil.org"}]
+AS_OPENBAO = [
+    {"common_name": "A.example.com"},
+    {"common_name": "a*.example.com"},
+    {**HOST, "alt_names": "a_b.evil.org"},
+]
 REQUESTS = [
     *([] if IS_VAULT else AS_OPENBAO),
-    *({"common_name": name} for name in (*HOSTS.split(), "Ada L", f"{'a' * 63}.example.com", f"{'a' * 64}.example.com")),
+    *(
+        {"common_name": name}
+        for name in (*HOSTS.split(), "Ada L", f"{'a' * 63}.example.com", f"{'a' * 64}.example.com")
+    ),
     {"alt_names": "a.example.com"},
     {**HOST, "alt_names": "az.example.com,ab.example.com,a.example.com,ada@a.example.com"},
     {**HOST, "alt_names": "evil.org"},
@@ -100,7 +120,14 @@ REQUESTS = [
     {**HOST, "format": "pem_bundle"},
     {**HOST, "private_key_format": "pkcs8"},
     {**HOST, "csr": csr("evil.org")},
-    {**HOST, "csr": csr("a.example.com", ca=True), "alt_names": "", "ip_sans": "", "ttl": "1h0m0s", "exclude_cn_from_sans": "true"},
+    {
+        **HOST,
+        "csr": csr("a.example.com", ca=True),
+        "alt_names": "",
+        "ip_sans": "",
+        "ttl": "1h0m0s",
+        "exclude_cn_from_sans": "true",
+    },
     *({**HOST, "csr": csr("a.example.com", name), "alt_names": "ab.example.com"} for name in ALTERNATIVES),
 ]
 
@@ -109,11 +136,20 @@ REQUESTS = [
 def servers(tmp_path_factory):
     with both("pki", tmp_path_factory.mktemp("pki")) as (ours, theirs):
         root = theirs.write(
-            "pki/root/generate/exported", common_name="Root CA", key_type="ec", ttl="100h", not_before_duration="1h", format="pem_bundle"
+            "pki/root/generate/exported",
+            common_name="Root CA",
+            key_type="ec",
+            ttl="100h",
+            not_before_duration="1h",
+            format="pem_bundle",
         )
         assert ours.write("pki/config/ca", pem_bundle=root["certificate"])
         for server in (ours, theirs):
-            server.write("pki/config/urls", issuing_certificates="http://pki.test/ca", crl_distribution_points="http://pki.test/crl")
+            server.write(
+                "pki/config/urls",
+                issuing_certificates="http://pki.test/ca",
+                crl_distribution_points="http://pki.test/crl",
+            )
         yield ours, theirs
 
 
@@ -130,9 +166,14 @@ def contents(data):
     if IS_VAULT and "2.5.29.17" in extensions:  # It sorts the names.
         extensions["2.5.29.17"] = sorted(map(repr, extensions["2.5.29.17"][1]))
     return {
-        "names": (certificate.subject if IS_VAULT else certificate.subject.public_bytes(), certificate.issuer.public_bytes()),
+        "names": (
+            certificate.subject if IS_VAULT else certificate.subject.public_bytes(),
+            certificate.issuer.public_bytes(),
+        ),
         "minutes": ((certificate.not_valid_after_utc - certificate.not_valid_before_utc).total_seconds() + 15) // 60,
-        "blocks": re.findall("BEGIN ([A-Z ]+)", str([data.get(name) for name in ("certificate", "private_key", "ca_chain")])),
+        "blocks": re.findall(
+            "BEGIN ([A-Z ]+)", str([data.get(name) for name in ("certificate", "private_key", "ca_chain")])
+        ),
         "algorithm": certificate.signature_algorithm_oid,
         **extensions,
     }
@@ -141,15 +182,21 @@ def contents(data):
 def differences(servers, path, body):
     ours, theirs = (contents(server.write(path, **body)) for server in servers)
     if ours and theirs:
-        return {name: (ours.get(name), theirs.get(name)) for name in {*ours, *theirs} if ours.get(name) != theirs.get(name)}
+        return {
+            name: (ours.get(name), theirs.get(name)) for name in {*ours, *theirs} if ours.get(name) != theirs.get(name)
+        }
     return "" if ours == theirs else f"only {'holdfast' if ours else 'the other product'} signs"
 
 
 @pytest.mark.parametrize("role", ROLES)
 def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
-    ours, theirs = shared(*(server.write(f"pki/roles/{role}", key_type="ec", ttl="1h", **ROLES[role]) for server in servers))
+    ours, theirs = shared(
+        *(server.write(f"pki/roles/{role}", key_type="ec", ttl="1h", **ROLES[role]) for server in servers)
+    )
     assert ours == theirs
-    found = [(differences(servers, f"pki/{'sign' if 'csr' in body else 'issue'}/{role}", body), body) for body in REQUESTS]
+    found = [
+        (differences(servers, f"pki/{'sign' if 'csr' in body else 'issue'}/{role}", body), body) for body in REQUESTS
+    ]
     assert not (different := "\n".join(f"{one}: {str(body)[:90]}" for one, body in found if one)), different
 
 
@@ -157,7 +204,10 @@ def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
     ("path", "body"),
     [
         ("sign-verbatim", {"csr": csr("Any Name", *ALTERNATIVES[:5], ca=not IS_VAULT), "ext_key_usage": "ClientAuth"}),
-        ("root/sign-intermediate", {"csr": csr("a"), "common_name": "Sub", "max_path_length": 0, "permitted_dns_domains": "example.com"}),
+        (
+            "root/sign-intermediate",
+            {"csr": csr("a"), "common_name": "Sub", "max_path_length": 0, "permitted_dns_domains": "example.com"},
+        ),
         ("root/sign-intermediate", {"csr": csr("Sub CA"), "use_csr_values": True, "format": "pem_bundle"}),
         ("root/sign-intermediate", {"csr": csr("Sub CA", *ALTERNATIVES[:1])}),
         ("root/generate/exported", {"common_name": "example.com", "ou": "Ops", "use_pss": True, "signature_bits": 384}),

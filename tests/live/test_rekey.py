@@ -11,7 +11,9 @@ import typing as t
 import pytest
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: its shares are not replaced", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: its shares are not replaced", allow_module_level=True
+    )
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
@@ -97,7 +99,9 @@ def test_a_rekey_in_progress_is_overridden_only_with_force(bao: Bao) -> None:
 
 def test_wrong_shares_change_nothing(bao: Bao, tmp_path: pathlib.Path) -> None:
     other = tmp_path / "init.json"
-    other.write_text(json.dumps({"keys_base64": [share[::-1].replace("=", "A") for share in bao.shares], "root_token": bao.token}))
+    other.write_text(
+        json.dumps({"keys_base64": [share[::-1].replace("=", "A") for share in bao.shares], "root_token": bao.token})
+    )
     with pytest.raises(ModuleFailed, match="nothing was changed"):
         replaced(bao, shares_file=str(other), backup_dir=str(tmp_path))
     assert [path.name for path in tmp_path.iterdir()] == ["init.json"]

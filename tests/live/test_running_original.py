@@ -8,11 +8,20 @@ import os
 import pytest
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: snapshots are not tried on it", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: snapshots are not tried on it", allow_module_level=True
+    )
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
-from ansible_collections.holdfast.raft.tests.live.test_foreign_snapshots import built, keys, restore, saved, started, transit_server
+from ansible_collections.holdfast.raft.tests.live.test_foreign_snapshots import (
+    built,
+    keys,
+    restore,
+    saved,
+    started,
+    transit_server,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 
@@ -30,7 +39,9 @@ def restore_original(bao: Bao, names: list[str], original: str) -> None:
     """Restore the snapshot of the running server `original`, and check that all servers are still members."""
     urls = bao.urls(*names)
     restore(bao, names[0], saved(bao, original), url=urls, force=True, take_over=True, shares_file=keys(bao, original))
-    assert not run_module(raft_peer.main, {"url": urls, "token_file": keys(bao, original), "node_ids": names})["changed"]
+    assert not run_module(raft_peer.main, {"url": urls, "token_file": keys(bao, original), "node_ids": names})[
+        "changed"
+    ]
 
 
 def test_servers_with_unseal_keys_stay_members(bao: Bao) -> None:

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One table of SSH roles and requests must get the same verdicts and certificates from holdfast and from OpenBao or Vault."""
+"""One table of SSH roles and requests must get the same verdicts and certificates from holdfast and from OpenBao or
+Vault.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,11 @@ from ansible_collections.holdfast.raft.tests.live.engines import both, shared
 
 KEYS = [
     key.public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
-    for key in (ed25519.Ed25519PrivateKey.generate(), ec.generate_private_key(ec.SECP384R1()), rsa.generate_private_key(65537, 2048))
+    for key in (
+        ed25519.Ed25519PrivateKey.generate(),
+        ec.generate_private_key(ec.SECP384R1()),
+        rsa.generate_private_key(65537, 2048),
+    )
 ]
 USERS = {"allow_user_certificates": True, "allowed_users": "ada, bob", "default_user": "ada"}
 HOSTS = {"allow_host_certificates": True, "allowed_domains": "example.com"}
@@ -25,9 +31,26 @@ ROLES = [
     {**USERS, "default_user": ""},
     {**USERS, "default_user": "root", "allowed_users": "ada,*"},
     {**USERS, "default_user": "", "allow_empty_principals": True},
-    {**USERS, "allowed_users": "*", "allowed_extensions": "*", "allow_user_key_ids": True, "ttl": "1h", "max_ttl": "2h"},
-    {**USERS, "allowed_extensions": "permit-pty", "allowed_critical_options": "source-address", "key_id_format": "{{role_name}}-x"},
-    {**USERS, "default_extensions": {"permit-pty": ""}, "default_critical_options": {"force-command": "id"}, "not_before_duration": "5m"},
+    {
+        **USERS,
+        "allowed_users": "*",
+        "allowed_extensions": "*",
+        "allow_user_key_ids": True,
+        "ttl": "1h",
+        "max_ttl": "2h",
+    },
+    {
+        **USERS,
+        "allowed_extensions": "permit-pty",
+        "allowed_critical_options": "source-address",
+        "key_id_format": "{{role_name}}-x",
+    },
+    {
+        **USERS,
+        "default_extensions": {"permit-pty": ""},
+        "default_critical_options": {"force-command": "id"},
+        "not_before_duration": "5m",
+    },
     {**USERS, "allowed_user_key_lengths": {"rsa": [3072, 4096], "ec": 384}},
     {**USERS, "allowed_user_key_lengths": {"ssh-rsa": 2048, "ed25519": 0, "ecdsa-sha2-nistp256": 0}},
     HOSTS,
@@ -37,7 +60,10 @@ ROLES = [
 REQUESTS = [
     *({"public_key": key} for key in (*KEYS, f"{KEYS[0]} ada@laptop\n", KEYS[0].split()[1], KEYS[0][:-4])),
     *({"valid_principals": names} for names in ("bob,ada,bob", "Ada", "root", "ada,root")),
-    *({"cert_type": "host", "valid_principals": name} for name in ("example.com", "a.example.com", "aexample.com", "ada", "")),
+    *(
+        {"cert_type": "host", "valid_principals": name}
+        for name in ("example.com", "a.example.com", "aexample.com", "ada", "")
+    ),
     *({"extensions": {name: ""}} for name in ("permit-pty", "permit-user-rc")),
     *({"critical_options": options} for options in ({"force-command": "sh"}, {"source-address": "10.0.0.0/8"})),
     {"key_id": "mine"},

@@ -9,7 +9,9 @@ import os
 import pytest
 
 if not os.environ.get("BAO_BIN"):
-    pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: transit is not compared", allow_module_level=True)
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: transit is not compared", allow_module_level=True
+    )
 
 from ansible_collections.holdfast.raft.tests.live.engines import both, shared
 
@@ -31,7 +33,9 @@ def servers(tmp_path_factory):
 
 
 @pytest.mark.parametrize("order", [1, -1], ids=["from-holdfast", "to-holdfast"])
-@pytest.mark.parametrize("kind", ["aes256-gcm96", "aes128-gcm96", "chacha20-poly1305", "ed25519", "ecdsa-p256", "ecdsa-p521", "rsa-2048"])
+@pytest.mark.parametrize(
+    "kind", ["aes256-gcm96", "aes128-gcm96", "chacha20-poly1305", "ed25519", "ecdsa-p256", "ecdsa-p521", "rsa-2048"]
+)
 def test_a_key_works_in_the_other_product(servers, kind, order):
     (source, target), name = servers[::order], f"{kind}{order}"
     key = source.write(f"transit/keys/{name}", type=kind, exportable=True, allow_plaintext_backup=True)
@@ -39,7 +43,13 @@ def test_a_key_works_in_the_other_product(servers, kind, order):
     checks = [("verify", {"input": DATA, **source.write(f"transit/hmac/{name}", input=DATA)}, {"valid": True})]
     if key["supports_encryption"]:
         more = {} if key["supports_signing"] else {"associated_data": DATA}
-        checks.append(("decrypt", {**more, **source.write(f"transit/encrypt/{name}", plaintext=DATA, **more)}, {"plaintext": DATA}))
+        checks.append(
+            (
+                "decrypt",
+                {**more, **source.write(f"transit/encrypt/{name}", plaintext=DATA, **more)},
+                {"plaintext": DATA},
+            )
+        )
     for options in SIGNATURES[: 2 if kind == "ed25519" else None] if key["supports_signing"] else ():
         signed = {**options, **source.write(f"transit/sign/{name}", input=DATA, **options)}
         checks += [("verify", {**signed, "input": data}, {"valid": data == DATA}) for data in (DATA, f"B{DATA[1:]}")]
@@ -50,8 +60,12 @@ def test_a_key_works_in_the_other_product(servers, kind, order):
 
     assert not any(target.write(f"transit/{path}/{name}", **body) for path, body, _result in checks)
     shown = [server.write(f"transit/keys/{name}/config", min_decryption_version=2) for server in servers]
-    assert [target.write(f"transit/{path}/{name}", **body) for path, body, _result in checks] == [check[2] for check in checks]
-    ours, theirs = shared(*({**one, "keys": sorted(one["keys"]), "backup_info": None, "restore_info": None} for one in shown))
+    assert [target.write(f"transit/{path}/{name}", **body) for path, body, _result in checks] == [
+        check[2] for check in checks
+    ]
+    ours, theirs = shared(
+        *({**one, "keys": sorted(one["keys"]), "backup_info": None, "restore_info": None} for one in shown)
+    )
     assert ours == theirs
     for use in ("hmac-key", *(["signing-key", "public-key"] if key["supports_signing"] else ["encryption-key"])):
         ours, theirs = (server.read(f"transit/export/{use}/{name}")["keys"]["2"].strip() for server in servers)

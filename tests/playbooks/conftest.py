@@ -24,7 +24,9 @@ def prepared(tmp_path_factory: pytest.TempPathFactory, archive: str) -> Prepared
 
 
 @pytest.fixture(scope="module")
-def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterator[LocalCluster]:
+def cluster(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, archive: str
+) -> t.Iterator[LocalCluster]:
     """Provide a cluster that is not built yet, or the prepared one if the file has the marker `prepared`."""
     if request.node.get_closest_marker("prepared"):
         with request.getfixturevalue("prepared").running() as running:

@@ -27,9 +27,17 @@ def test_the_refusal_leads_to_a_cluster_that_is_still_audited(tmp_path):
     try:
         pair.build()
         hashed = old.call("POST", "sys/audit-hash/file", input="a")["data"]["hash"]
-        snapshot.write_bytes(old.local.session().get(f"{old.local.url('n1')}/v1/sys/storage/raft/snapshot", timeout=60).content)
-        restore = [f"holdfast_snapshot_file={snapshot}", f"holdfast_restore_shares_file={old.local.shares_file}", "holdfast_take_over=true"]
-        assert "file/ was enabled through the API" in pair.run("holdfast.raft.restore", "-e", " ".join(restore), fails=True)
+        snapshot.write_bytes(
+            old.local.session().get(f"{old.local.url('n1')}/v1/sys/storage/raft/snapshot", timeout=60).content
+        )
+        restore = [
+            f"holdfast_snapshot_file={snapshot}",
+            f"holdfast_restore_shares_file={old.local.shares_file}",
+            "holdfast_take_over=true",
+        ]
+        assert "file/ was enabled through the API" in pair.run(
+            "holdfast.raft.restore", "-e", " ".join(restore), fails=True
+        )
 
         refusal = pair.run(*MOVE, fails=True)
         assert old.serves()

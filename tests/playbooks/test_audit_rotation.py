@@ -41,7 +41,13 @@ def test_no_entry_is_lost(tmp_path: pathlib.Path, archive: str, monkeypatch: pyt
     log, port = tmp_path / "audit" / "requests.log", free_base()
     device = {"type": "file", "options": {"file_path": str(log)}}
     server = Api(f"http://127.0.0.1:{port}")
-    given = {"version": package.version, "extras": [], "path": path, "release": list(package.release or ()), "supervisor": SUPERVISOR}
+    given = {
+        "version": package.version,
+        "extras": [],
+        "path": path,
+        "release": list(package.release or ()),
+        "supervisor": SUPERVISOR,
+    }
     options = {
         **{name: str(tmp_path / name) for name in ("prefix", "config_dir", "data_dir", "run_dir", "log_dir")},
         "node_id": "n1",
@@ -92,6 +98,8 @@ def test_no_entry_is_lost(tmp_path: pathlib.Path, archive: str, monkeypatch: pyt
     assert os.listdir(logrotate.DIRECTORY) == []
     files = list(log.parent.iterdir())
     assert len(files) > ROTATIONS
-    lines = b"".join(gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes() for file in files).splitlines()
+    lines = b"".join(
+        gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes() for file in files
+    ).splitlines()
     logged = {(entry["type"], entry["request"].get("path")) for entry in map(json.loads, lines)}
     assert {(kind, name) for name in written for kind in ("request", "response")} <= logged

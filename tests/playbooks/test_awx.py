@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests of the jobs in awx/, run with ansible-runner and the execution environment's versions.
 
-As in AWX, survey answers are unsafe strings, the inventory is a script, there is no terminal and every event is stored. The tests also
-check that API tasks run as the controller's user in plays with `become: true`.
+As in AWX, survey answers are unsafe strings, the inventory is a script, there is no terminal and every event is stored.
+The tests also check that API tasks run as the controller's user in plays with `become: true`.
 """
 
 from __future__ import annotations
@@ -59,11 +59,19 @@ class Awx:
         self.kept = cluster.state / "kept-by-the-program"
         self.keeper = cluster.state / "keeper"
         self.keeper.write_text(
-            f'#!/bin/sh\nKEPT="{self.kept}"\ncase "$1" in store) umask 077; cat > "$KEPT";; read) cat "$KEPT" 2>/dev/null; true;; esac\n'
+            f'#!/bin/sh\nKEPT="{self.kept}"\n'
+            'case "$1" in store) umask 077; cat > "$KEPT";; read) cat "$KEPT" 2>/dev/null; true;; esac\n'
         )
         self.keeper.chmod(0o700)
 
-    def run(self, name: str, answers: dict[str, t.Any], nodes: int = 3, options: str = "", project: pathlib.Path | None = None) -> Job:
+    def run(
+        self,
+        name: str,
+        answers: dict[str, t.Any],
+        nodes: int = 3,
+        options: str = "",
+        project: pathlib.Path | None = None,
+    ) -> Job:
         private = self.cluster.state / "jobs" / f"{name}-{len(list((self.cluster.state).glob('jobs/*')))}"
         for directory in ("inventory", "env"):
             (private / directory).mkdir(parents=True)
@@ -71,7 +79,9 @@ class Awx:
         self._inventory(private / "inventory" / "hosts", nodes)
         (private / "env" / "extravars").write_text(self._extra_vars(answers))
         (private / "env" / "cmdline").write_text(f"-u root {options}")
-        (private / "env" / "settings").write_text(json.dumps({"idle_timeout": 600, "job_timeout": 1200, "fact_cache_type": ""}))
+        (private / "env" / "settings").write_text(
+            json.dumps({"idle_timeout": 600, "job_timeout": 1200, "fact_cache_type": ""})
+        )
         environment = {
             **self.cluster.environment,
             "PATH": f"{self.programs}{os.pathsep}{os.environ['PATH']}",
@@ -82,17 +92,31 @@ class Awx:
             "AWX_PRIVATE_DATA_DIR": str(private),
             "JOB_ID": "1",
         }
-        command = [str(self.programs / "ansible-runner"), "run", str(private), "-p", f"{name}.yml", "-i", "job", "--quiet"]
+        command = [
+            str(self.programs / "ansible-runner"),
+            "run",
+            str(private),
+            "-p",
+            f"{name}.yml",
+            "-i",
+            "job",
+            "--quiet",
+        ]
         subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, check=False)
         kept = private / "artifacts" / "job"
         files = sorted(kept.glob("job_events/*.json"), key=lambda path: int(path.name.partition("-")[0]))
         events = [json.loads(path.read_text()) for path in files]
-        artifacts = next((e["event_data"].get("artifact_data", {}) for e in reversed(events) if e["event"] == "playbook_on_stats"), {})
+        artifacts = next(
+            (e["event_data"].get("artifact_data", {}) for e in reversed(events) if e["event"] == "playbook_on_stats"),
+            {},
+        )
         return Job((kept / "status").read_text(), events, artifacts)
 
     def _inventory(self, path: pathlib.Path, nodes: int) -> None:
         """Write the inventory as an executable script, as AWX does."""
-        source = yaml.safe_load((ROOT / "inventories" / ("local.yml" if nodes == 3 else "local-grow.yml")).read_text())["all"]
+        source = yaml.safe_load((ROOT / "inventories" / ("local.yml" if nodes == 3 else "local-grow.yml")).read_text())[
+            "all"
+        ]
         hosts = source["children"]["holdfast"]["hosts"]
         variables = {
             **source["vars"],
@@ -104,7 +128,10 @@ class Awx:
             "all": {"hosts": list(hosts), "vars": variables, "children": ["holdfast"]},
             "holdfast": {"hosts": list(hosts)},
             "_meta": {
-                "hostvars": {h: {**v, "remote_tower_enabled": "true", "remote_tower_id": n} for n, (h, v) in enumerate(hosts.items())}
+                "hostvars": {
+                    h: {**v, "remote_tower_enabled": "true", "remote_tower_id": n}
+                    for n, (h, v) in enumerate(hosts.items())
+                }
             },
         }
         path.write_text(f"#!/bin/sh\ncat <<'EOF'\n{json.dumps(listing)}\nEOF\n")
@@ -113,7 +140,8 @@ class Awx:
     def _extra_vars(self, answers: dict[str, t.Any]) -> str:
         """Format the answers as extra variables. Mark every string as unsafe, so that none is treated as a template."""
         lines = [
-            f"{key}: {f'!unsafe {json.dumps(value)}' if isinstance(value, str) else json.dumps(value)}" for key, value in answers.items()
+            f"{key}: {f'!unsafe {json.dumps(value)}' if isinstance(value, str) else json.dumps(value)}"
+            for key, value in answers.items()
         ]
         lines += ["awx_job_id: 1", "tower_job_id: 1", 'awx_user_name: !unsafe "admin"']
         return "\n".join(lines) + "\n"
@@ -137,7 +165,9 @@ def awx(cluster: LocalCluster) -> Awx:
 
 def good(awx: Awx, job: Job) -> Job:
     """Assert that the job succeeded without prompting and that no event contains a secret. Return the job."""
-    failures = [e.get("stdout", "") for e in job.events if e["event"] in ("runner_on_failed", "runner_on_unreachable", "error")]
+    failures = [
+        e.get("stdout", "") for e in job.events if e["event"] in ("runner_on_failed", "runner_on_unreachable", "error")
+    ]
     assert job.status == "successful", failures
     assert failures == []
     assert not any(e["event"] == "playbook_on_vars_prompt" for e in job.events)
@@ -159,12 +189,19 @@ def built(awx: Awx) -> Awx:
 def test_the_build_job_creates_a_cluster(awx: Awx) -> None:
     assert (
         good(
-            awx, awx.run("build", answers("build", holdfast_secret_shares=3, holdfast_secret_threshold=2), options="--check --diff")
+            awx,
+            awx.run(
+                "build",
+                answers("build", holdfast_secret_shares=3, holdfast_secret_threshold=2),
+                options="--check --diff",
+            ),
         ).changed
         > 0
     )
     assert not awx.kept.exists()
-    job = good(awx, awx.run("build", answers("build", holdfast_secret_shares=3, holdfast_secret_threshold=2), options="--diff"))
+    job = good(
+        awx, awx.run("build", answers("build", holdfast_secret_shares=3, holdfast_secret_threshold=2), options="--diff")
+    )
     assert job.changed > 0
     assert sorted(job.artifacts["holdfast_result_members"]) == ["n1", "n2", "n3"]
     assert stat.S_IMODE(awx.kept.stat().st_mode) == 0o600
@@ -180,7 +217,11 @@ def test_snapshot_grow_shrink_restore(built: Awx) -> None:
     assert saved.artifacts == {"holdfast_result_snapshot": path}
     grown = good(built, built.run("grow", answers("grow"), nodes=5))
     assert len(grown.artifacts["holdfast_result_members"]) == 5
-    leader = next(name for name in (f"n{n}" for n in range(1, 6)) if built.cluster.url(name) == grown.artifacts["holdfast_result_leader"])
+    leader = next(
+        name
+        for name in (f"n{n}" for n in range(1, 6))
+        if built.cluster.url(name) == grown.artifacts["holdfast_result_leader"]
+    )
     other = "n5" if leader != "n5" else "n4"
     shrunk = answers("shrink", holdfast_remove=f"{leader}, {other}")
     assert good(built, built.run("shrink", shrunk, nodes=5, options="--check --diff")).changed > 0
@@ -193,7 +234,9 @@ def test_snapshot_grow_shrink_restore(built: Awx) -> None:
 
 @pytest.mark.gate
 def test_a_survey_answer_is_never_templated(built: Awx) -> None:
-    job = built.run("restore", answers("restore", holdfast_snapshot_file="/no/{{ 7 * 7 }}.snap", holdfast_confirm="local"))
+    job = built.run(
+        "restore", answers("restore", holdfast_snapshot_file="/no/{{ 7 * 7 }}.snap", holdfast_confirm="local")
+    )
     assert job.status == "failed"
     assert "/no/{{ 7 * 7 }}.snap" in job.text
     assert "/no/49.snap" not in job.text
@@ -218,7 +261,9 @@ def test_become_at_play_level_never_reaches_the_api_tasks(built: Awx, tmp_path: 
     job = built.run("build", answers("build"), nodes=5, options=options, project=project)
     good(built, job)
     path = str(built.cluster.state / "become.snap")
-    good(built, built.run("snapshot", answers("snapshot", holdfast_snapshot_file=path), options=options, project=project))
+    good(
+        built, built.run("snapshot", answers("snapshot", holdfast_snapshot_file=path), options=options, project=project)
+    )
     good(built, built.run("status", {}, options=options, project=project))
     assert not called.exists()
 
@@ -243,7 +288,11 @@ def test_surveys_are_valid(path: pathlib.Path) -> None:
         assert question["type"] in TYPES
         assert question["variable"] in known
         assert "default" not in question, "even an empty default would override the inventory"
-        assert not question["required"] or question["variable"] in ("holdfast_confirm", "holdfast_items", "holdfast_migrate_from")
+        assert not question["required"] or question["variable"] in (
+            "holdfast_confirm",
+            "holdfast_items",
+            "holdfast_migrate_from",
+        )
         assert question["min"] <= question["max"]
         if question["type"] == "multiplechoice":
             assert len(question["choices"].split("\n")) > 1
@@ -255,7 +304,9 @@ def test_surveys_are_valid(path: pathlib.Path) -> None:
 def test_every_playbook_for_operators_has_a_job() -> None:
     """Only `clean` has none, because `decommission` removes a real cluster."""
     jobs = "".join(path.read_text() for path in (ROOT / "awx").glob("*.yml"))
-    assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"holdfast.raft.{path.stem}\n" not in jobs] == ["clean"]
+    assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"holdfast.raft.{path.stem}\n" not in jobs] == [
+        "clean"
+    ]
 
 
 def test_every_awx_playbook_has_a_job_template() -> None:
@@ -279,5 +330,11 @@ def test_every_awx_playbook_has_a_job_template() -> None:
 
 def test_every_template_runs_as_a_job_on_real_hosts() -> None:
     templates = yaml.safe_load((ROOT / "awx" / "job_templates.yml").read_text())["controller_templates"]
-    steps = [step for path in (ROOT / "tests/hosts/scenarios").glob("*.yml") for step in yaml.safe_load(path.read_text())["steps"]]
-    assert {f"holdfast - {step['job']}" for step in steps if "job" in step and "fails" not in step} == {one["name"] for one in templates}
+    steps = [
+        step
+        for path in (ROOT / "tests/hosts/scenarios").glob("*.yml")
+        for step in yaml.safe_load(path.read_text())["steps"]
+    ]
+    assert {f"holdfast - {step['job']}" for step in steps if "job" in step and "fails" not in step} == {
+        one["name"] for one in templates
+    }

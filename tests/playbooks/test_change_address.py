@@ -26,7 +26,9 @@ def test_a_server_votes_and_serves_at_its_new_address(program: str, archive: str
 
         run_commands(cluster, "".join(before))
         (addresses,) = blocks("change-address", "yaml")
-        addresses = addresses.replace("192.0.2.23:8200", f"127.0.0.2:{port}").replace("192.0.2.23:8201", f"127.0.0.2:{port + 1}")
+        addresses = addresses.replace("192.0.2.23:8200", f"127.0.0.2:{port}").replace(
+            "192.0.2.23:8201", f"127.0.0.2:{port + 1}"
+        )
         assert addresses.count("127.0.0.2:") == addresses.count("https://")
         set_variables(cluster, addresses, "vault3")
         assert "cluster production is healthy, failure tolerance: 1" in run_commands(cluster, after)

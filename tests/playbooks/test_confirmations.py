@@ -10,7 +10,11 @@ import pytest
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
 
-REFUSED = {"clean": "would be lost; to confirm", "decommission": "would be gone for good", "restore": "This is the cluster"}
+REFUSED = {
+    "clean": "would be lost; to confirm",
+    "decommission": "would be gone for good",
+    "restore": "This is the cluster",
+}
 
 
 @pytest.fixture
@@ -33,8 +37,12 @@ def inventory(tmp_path: pathlib.Path) -> tuple[str, str]:
     return "-i", str(path)
 
 
-@pytest.mark.parametrize(("name", "variable"), [("clean", "clean"), ("decommission", "confirm"), ("restore", "confirm")])
-def test_a_numeric_cluster_name_can_be_confirmed(inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, variable: str) -> None:
+@pytest.mark.parametrize(
+    ("name", "variable"), [("clean", "clean"), ("decommission", "confirm"), ("restore", "confirm")]
+)
+def test_a_numeric_cluster_name_can_be_confirmed(
+    inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, variable: str
+) -> None:
     """The name is a number in the inventory but a string on the command line."""
     (tmp_path / "a.snap").touch()
     given = ("--check", "-e", f"holdfast_snapshot_file={tmp_path}/a.snap")
@@ -46,13 +54,23 @@ def test_a_numeric_cluster_name_can_be_confirmed(inventory: tuple[str, str], tmp
 
 @pytest.mark.parametrize("name", ["clean", "decommission"])
 @pytest.mark.parametrize("confirmation", ["", "nope"])
-def test_the_confirmation_cannot_be_bypassed(inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, confirmation: str) -> None:
+def test_the_confirmation_cannot_be_bypassed(
+    inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, confirmation: str
+) -> None:
     data = tmp_path / "data" / "default"
     data.mkdir(parents=True)
-    given = ("-e", f"holdfast_{'clean' if name == 'clean' else 'confirm'}={confirmation}", "--start-at-task", "Remove the node")
+    given = (
+        "-e",
+        f"holdfast_{'clean' if name == 'clean' else 'confirm'}={confirmation}",
+        "--start-at-task",
+        "Remove the node",
+    )
     status, text = play(name, *inventory, *given, home=tmp_path)
     assert status != 0
-    assert "the task Remove the node needs the plan that is made at the start of the playbook, so nothing was changed" in text
+    assert (
+        "the task Remove the node needs the plan that is made at the start of the playbook, so nothing was changed"
+        in text
+    )
     assert data.exists()
 
 
@@ -64,7 +82,12 @@ def test_keys_are_not_stored_in_an_awx_container(
     for name in ("a.snap", "keys.json"):
         (tmp_path / name).touch()
     # A workflow passes the snapshot to the next job like this.
-    given = ("-e", f"holdfast_result_snapshot={tmp_path}/a.snap", "-e", f"holdfast_restore_shares_file={tmp_path}/keys.json")
+    given = (
+        "-e",
+        f"holdfast_result_snapshot={tmp_path}/a.snap",
+        "-e",
+        f"holdfast_restore_shares_file={tmp_path}/keys.json",
+    )
     text = play("restore", *inventory, *given, "-e", "holdfast_snapshot_file=", home=tmp_path)[1]
     assert "init.json would be written inside an execution environment" in text
     assert "Nothing was restored" in text

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of a cluster's lifecycle with the oldest and newest supported ansible-core. `make gates` covers the versions in between."""
+"""Tests of a cluster's lifecycle with the oldest and newest supported ansible-core.
+
+`make gates` covers the versions in between.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,8 @@ NEEDS = ("requests", "cryptography")
 
 
 @pytest.mark.parametrize(
-    "version", [min(checks.CORES, key=checks.number), pytest.param(max(checks.CORES, key=checks.number), marks=pytest.mark.gate)]
+    "version",
+    [min(checks.CORES, key=checks.number), pytest.param(max(checks.CORES, key=checks.number), marks=pytest.mark.gate)],
 )
 def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archive: str) -> None:
     python = checks.python_for(version)

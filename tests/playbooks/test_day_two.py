@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of routine operations on a running cluster: restart, seal and upgrade. The tests depend on each other and run in order."""
+"""Tests of routine operations on a running cluster: restart, seal and upgrade.
+
+The tests depend on each other and run in order.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +58,9 @@ def test_rolling_restart_applies_a_pending_change(cluster: LocalCluster, tmp_pat
     assert "to be restarted" not in cluster.play("rolling_restart", *CHANGE, *inventory, *around).output
     now = processes(cluster)
     assert all(now[name] != before[name] for name in NAMES)
-    assert notes.read_text().split("\n")[:-1] == [f"{moment} {name}" for name in order for moment in ("before", "after")]
+    assert notes.read_text().split("\n")[:-1] == [
+        f"{moment} {name}" for name in order for moment in ("before", "after")
+    ]
     assert cluster.play("build", *CHANGE).changed == 0
     assert cluster.play("rolling_restart", *CHANGE, "--check").changed >= len(NAMES), "also when nothing waits for it"
 
@@ -82,7 +87,9 @@ def test_a_build_renews_certificates_and_sets_the_log_level_without_a_restart(cl
 
 def test_upgrade_saves_a_snapshot_first(cluster: LocalCluster) -> None:
     kept = cluster.state / "before.snap"
-    output = cluster.play("upgrade", "-e", f"holdfast_snapshot_file={kept}", "-e", "holdfast_finish_upgrade=true").output
+    output = cluster.play(
+        "upgrade", "-e", f"holdfast_snapshot_file={kept}", "-e", "holdfast_finish_upgrade=true"
+    ).output
     assert kept.stat().st_size > 0
     assert "Enable the data format of the new version" in output
 
@@ -103,7 +110,9 @@ def test_decommission_leaves_only_a_final_snapshot(cluster: LocalCluster) -> Non
     cluster.play("status")
     kept, confirmed = cluster.state / "last.snap", ("-e", "holdfast_confirm=local")
     inside = ("-e", f"holdfast_snapshot_file={cluster.state}/cluster/last.snap")
-    assert "nothing was changed" in " ".join(cluster.play("decommission", *confirmed, *inside, fails=True).output.split())
+    assert "nothing was changed" in " ".join(
+        cluster.play("decommission", *confirmed, *inside, fails=True).output.split()
+    )
     cluster.play("status")
     shared = cluster.state / "shared"  # Shared with another cluster.
     shutil.copytree(cluster.state / "cluster" / "pki", shared / "pki")

@@ -34,7 +34,9 @@ def victim(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     place, live = tmp_path_factory.mktemp("broken"), request.param == "live"
     if live and not os.environ.get("BAO_BIN"):
         pytest.skip("BAO_BIN names no OpenBao or Vault")
-    cluster = LocalCluster(place / "state", str(release(os.environ["BAO_BIN"], place)) if live else request.getfixturevalue("archive"))
+    cluster = LocalCluster(
+        place / "state", str(release(os.environ["BAO_BIN"], place)) if live else request.getfixturevalue("archive")
+    )
     cluster.variables = {"holdfast_audit": [{"type": "file", "options": {"file_path": f"{place}/audit/requests.log"}}]}
     cluster.variables.update({"holdfast_node_storage_settings": FAST} if live else {})
     try:
@@ -170,7 +172,12 @@ def install_certificate(victim: Victim, host: str, days: int, place: pathlib.Pat
     place.mkdir(mode=0o700)
     for name in ("ca.pem", "ca.key"):
         shutil.copy(victim.root / "pki" / name, place)
-    wish = {"path": str(place), "servers": [{"host": host, "names": ["IP:127.0.0.1"]}], "valid_days": days, "renew_before_days": 1}
+    wish = {
+        "path": str(place),
+        "servers": [{"host": host, "names": ["IP:127.0.0.1"]}],
+        "valid_days": days,
+        "renew_before_days": 1,
+    }
     run_module(holdfast_pki.main, wish)
     for ending in ("pem", "key"):
         shutil.copyfile(place / f"{host}.{ending}", victim.root / "etc" / host / f"tls.{ending}")
@@ -202,7 +209,9 @@ def test_a_new_certificate_is_loaded(victim: Victim, tmp_path: pathlib.Path) -> 
 @gate
 def test_a_wrong_api_address_is_corrected(victim: Victim) -> None:
     host = victim.follower()
-    victim.restart_with(host, f'api_addr = "{victim.cluster.url(host)}"', f'api_addr = "https://127.0.0.1:{victim.port(host) + 5}"')
+    victim.restart_with(
+        host, f'api_addr = "{victim.cluster.url(host)}"', f'api_addr = "https://127.0.0.1:{victim.port(host) + 5}"'
+    )
     victim.operator.repairs("advertises the API address")
 
 
@@ -239,7 +248,10 @@ def test_a_blocked_audit_log_is_reopened(victim: Victim) -> None:
 
 @gate
 def test_a_cluster_without_an_active_server_is_not_healthy(victim: Victim) -> None:
-    """Without its audit log, an elected OpenBao or Vault never becomes active. holdfast does, and rejects every request."""
+    """Without its audit log, an elected OpenBao or Vault never becomes active.
+
+    holdfast does, and rejects every request.
+    """
     log = pathlib.Path(victim.cluster.variables["holdfast_audit"][0]["options"]["file_path"])
     leader, live = victim.leader(), product(victim) != "holdfast"
     cause = "post-unseal setup failed" if live else "audit log"
@@ -250,7 +262,9 @@ def test_a_cluster_without_an_active_server_is_not_healthy(victim: Victim) -> No
             os.kill(victim.cluster.pid(host), signal.SIGKILL if live and host == leader else signal.SIGHUP)
         if live:
             wait_for(lambda: victim.api("GET", "sys/seal-status", host=leader).json()["sealed"])
-            unseal = victim.operator.types(shlex.join(victim.cluster.command("unseal", "-e", "holdfast_wait_timeout=25")))
+            unseal = victim.operator.types(
+                shlex.join(victim.cluster.command("unseal", "-e", "holdfast_wait_timeout=25"))
+            )
             assert (unseal.returncode, cause in unseal.stdout) == (2, True), unseal.stdout
         report = victim.operator.finds(cause)
         assert "not checked" not in report.text
@@ -293,8 +307,17 @@ def test_stored_keys_of_another_cluster_are_named(victim: Victim, tmp_path: path
 
 @gate
 def test_a_token_with_an_older_policy_raises_no_alarm(victim: Victim, tmp_path: pathlib.Path) -> None:
-    paths = ("storage/raft/configuration", "storage/raft/autopilot/state", "storage/raft/autopilot/configuration", "ha-status")
-    victim.api("PUT", "sys/policies/acl/old", {"policy": "".join(f'path "sys/{path}" {{ capabilities = ["read"] }}\n' for path in paths)})
+    paths = (
+        "storage/raft/configuration",
+        "storage/raft/autopilot/state",
+        "storage/raft/autopilot/configuration",
+        "ha-status",
+    )
+    victim.api(
+        "PUT",
+        "sys/policies/acl/old",
+        {"policy": "".join(f'path "sys/{path}" {{ capabilities = ["read"] }}\n' for path in paths)},
+    )
     token = victim.api("POST", "auth/token/create", {"policies": ["old"], "ttl": "1h"}).json()["auth"]["client_token"]
     (tmp_path / "token").write_text(token)
     report = victim.operator.status("-e", f"holdfast_token_file={tmp_path}/token")

@@ -37,8 +37,12 @@ LATER = {
     "holdfast.raft.recover_quorum": "this cluster has a quorum; test_recover_quorum.py does it",
     "holdfast_shares_file=ann.asc": "the keys of keepers are in test_keepers.py",
     "holdfast_rotate_seal_key=true": "this cluster has no static seal; test_seal_key_rotation.py does it",
-    "holdfast_reboot=true": "the machine of the tests cannot be rebooted; tests/hosts/scenarios/maintenance.yml does it",
-    "bao operator generate-root": "what is typed depends on what was printed; node/tests/client/test_secrets.py does it",
+    "holdfast_reboot=true": (
+        "the machine of the tests cannot be rebooted; tests/hosts/scenarios/maintenance.yml does it"
+    ),
+    "bao operator generate-root": (
+        "what is typed depends on what was printed; node/tests/client/test_secrets.py does it"
+    ),
 }
 PROGRAMS = ("ansible-playbook ", "ansible-doc ", "curl ", "bao ", ".venv/bin/holdfast ")
 
@@ -64,8 +68,11 @@ class Reader:
         programs = place / ".venv" / "bin"
         programs.mkdir(parents=True)
         (programs / "holdfast").symlink_to(cluster.programs / "holdfast")
-        (programs / "bao").symlink_to(os.environ.get("BAO_BIN") or cluster.programs / "holdfast")  # holdfast accepts the same commands.
-        (place / "update.yml").write_text("- name: Update the host\n  ansible.builtin.command: 'true'\n  changed_when: true\n")
+        # holdfast accepts the same commands.
+        (programs / "bao").symlink_to(os.environ.get("BAO_BIN") or cluster.programs / "holdfast")
+        (place / "update.yml").write_text(
+            "- name: Update the host\n  ansible.builtin.command: 'true'\n  changed_when: true\n"
+        )
 
     def open(self, page: str) -> None:
         """Build the cluster that the page assumes, unless the previous command was on the same page."""
@@ -80,7 +87,9 @@ class Reader:
         inventory = (ROOT / "inventories" / "local-grow.yml").read_text()
         inventory = re.sub(r"(?m)^ +holdfast_clean: .*\n", "", inventory)  # The command sets this variable.
         inventory = re.sub(rf"(?m)^ +n[{servers + 1}-9]: .*\n", "", inventory)
-        inventory = re.sub(r"(?m)^( +)n(\d):", r"\1vault\2:", inventory).replace("cluster_name: local", "cluster_name: production")
+        inventory = re.sub(r"(?m)^( +)n(\d):", r"\1vault\2:", inventory).replace(
+            "cluster_name: local", "cluster_name: production"
+        )
         (self.place / "production.yml").write_text(inventory)
 
     def prepare(self, command: str) -> None:
@@ -104,7 +113,9 @@ class Reader:
         }
         if not command.startswith("ansible-"):
             session = self.cluster.session()
-            made = session.post(f"{self.cluster.url('n1')}/v1/auth/token/create-orphan", json={"policies": ["root"]}, timeout=20)
+            made = session.post(
+                f"{self.cluster.url('n1')}/v1/auth/token/create-orphan", json={"policies": ["root"]}, timeout=20
+            )
             own |= {
                 "VAULT_ADDR": self.cluster.url("n1"),
                 "VAULT_CACERT": str(self.cluster.ca_cert),
@@ -112,7 +123,14 @@ class Reader:
                 "ROOT_TOKEN": made.json()["auth"]["client_token"],  # The command revokes this token.
             }
         return subprocess.run(
-            command, shell=True, cwd=self.place, env=own, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+            command,
+            shell=True,
+            cwd=self.place,
+            env=own,
+            capture_output=True,
+            text=True,
+            stdin=subprocess.DEVNULL,
+            check=False,
         )
 
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The playbook drill with real servers and the real bubblewrap. Tests that are marked `gate` repeat or extend those of CI."""
+"""The playbook drill with real servers and the real bubblewrap.
+
+Tests that are marked `gate` repeat or extend those of CI.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,8 @@ pytestmark = [needs_bwrap, needs_rclone]
 gate = pytest.mark.gate
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]
 WITH_STATIC_SEAL = PRODUCTS[:1] if IS_VAULT else PRODUCTS
-any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])  # The product makes no difference.
+# The product makes no difference.
+any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])
 needs_live = pytest.mark.skipif(not LIVE, reason="no BAO_BIN names the program of an OpenBao or a Vault")
 
 
@@ -75,7 +79,9 @@ def other_keys(server: SingleServer, home: pathlib.Path) -> pathlib.Path:
     return home / "other.json"
 
 
-def test_the_newest_stored_snapshot_is_read_and_no_secret_is_shown(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+def test_the_newest_stored_snapshot_is_read_and_no_secret_is_shown(
+    server: SingleServer, tmp_path: pathlib.Path, schedule: dict
+) -> None:
     stored = store(server, tmp_path, schedule)
     name = SnapshotName.parse(stored.name)
     stored.with_name(SnapshotName(name.time + 1, name.cluster, name.cluster_id).file).write_text("an unfinished upload")
@@ -86,10 +92,16 @@ def test_the_newest_stored_snapshot_is_read_and_no_secret_is_shown(server: Singl
     assert 0 < report["recovery_seconds"] <= report["total_seconds"]
     assert "The drill on n1 passed" in drill.output
     assert "changed=0" in drill.output
-    assert [secret for secret in (*server.shares(), server.token, VALUE, *schedule["environment"].values()) if secret in drill.output] == []
+    assert [
+        secret
+        for secret in (*server.shares(), server.token, VALUE, *schedule["environment"].values())
+        if secret in drill.output
+    ] == []
 
 
-def test_a_damaged_snapshot_fails_although_its_checksum_matches(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+def test_a_damaged_snapshot_fails_although_its_checksum_matches(
+    server: SingleServer, tmp_path: pathlib.Path, schedule: dict
+) -> None:
     stored = store(server, tmp_path, schedule)
     stored.write_bytes(stored.read_bytes()[:-200])
     stored.with_name(f"{stored.name}.sha256").write_text(hashlib.sha256(stored.read_bytes()).hexdigest())
@@ -108,32 +120,49 @@ def test_secrets_with_several_slashes_in_a_row_are_read(program: str, tmp_path: 
         for path in paths:
             server.request("POST", path, {"data": {"v": VALUE}}).raise_for_status()
         snapshot = save(server, tmp_path / "a.snap")
-    assert Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report()["counts"]["secrets"] == SECRETS + len(paths)
+    assert Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report()["counts"]["secrets"] == SECRETS + len(
+        paths
+    )
 
 
 def test_wrong_keys_fail(server: SingleServer, tmp_path: pathlib.Path) -> None:
-    given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_shares_file": other_keys(server, tmp_path)}
+    given = {
+        "holdfast_snapshot_file": save(server, tmp_path / "a.snap"),
+        "holdfast_shares_file": other_keys(server, tmp_path),
+    }
     assert "the unseal keys do not open the snapshot" in Drill(server, tmp_path, **given).report("failed")["reason"]
 
 
 @gate
-@pytest.mark.parametrize(("age", "reason"), [(7300, "the newest snapshot is overdue"), (-60, "its data may be older than its name says")])
-def test_an_overdue_or_renamed_snapshot_fails(server: SingleServer, tmp_path: pathlib.Path, schedule: dict, age: int, reason: str) -> None:
+@pytest.mark.parametrize(
+    ("age", "reason"), [(7300, "the newest snapshot is overdue"), (-60, "its data may be older than its name says")]
+)
+def test_an_overdue_or_renamed_snapshot_fails(
+    server: SingleServer, tmp_path: pathlib.Path, schedule: dict, age: int, reason: str
+) -> None:
     move(store(server, tmp_path, schedule), -age)
     assert reason in Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("failed")["reason"]
 
 
 @gate
 @any_product
-def test_a_rebuilt_cluster_does_not_pass_for_the_lost_one(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+def test_a_rebuilt_cluster_does_not_pass_for_the_lost_one(
+    server: SingleServer, tmp_path: pathlib.Path, schedule: dict
+) -> None:
     lost = store(server, tmp_path, schedule)
     given = {"holdfast_snapshot_schedule": schedule}
     with SingleServer(HOLDFAST, tmp_path / "rebuilt") as rebuilt:
         empty = store(rebuilt, tmp_path, schedule)
-        assert f"rebuilt, empty cluster, because {lost.name}" in Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
+        assert (
+            f"rebuilt, empty cluster, because {lost.name}"
+            in Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
+        )
     reason = Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
     assert [word for word in (lost.name, empty.name, "holdfast_drill_from") if word not in reason] == []
-    chosen = {"holdfast_drill_from": SnapshotName.parse(lost.name).cluster_id, "holdfast_restore_shares_file": server.keys}
+    chosen = {
+        "holdfast_drill_from": SnapshotName.parse(lost.name).cluster_id,
+        "holdfast_restore_shares_file": server.keys,
+    }
     assert Drill(rebuilt, tmp_path, **given, **chosen).report()["counts"]["secrets"] == SECRETS
 
 
@@ -147,7 +176,12 @@ def test_keys_may_be_encrypted_and_must_be_there(server: SingleServer, tmp_path:
     assert "needs 2 unseal keys, and there are only 1" in Drill(server, tmp_path, **given).report("failed")["reason"]
     shutil.copy(server.keys, keys)
     password.write_text("password")
-    command = [pathlib.Path(sys.executable).with_name("ansible-vault"), "encrypt", f"--vault-password-file={password}", keys]
+    command = [
+        pathlib.Path(sys.executable).with_name("ansible-vault"),
+        "encrypt",
+        f"--vault-password-file={password}",
+        keys,
+    ]
     subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=True)
     Drill(server, tmp_path, f"--vault-password-file={password}", **given).report()
 
@@ -170,18 +204,26 @@ def test_a_static_seal_needs_its_key_and_the_recovery_keys(program: str, tmp_pat
 @needs_live
 @pytest.mark.parametrize("program", [HOLDFAST, LIVE], ids=["holdfast", "live"])
 def test_a_transit_seal_is_used_while_its_service_runs(tmp_path: pathlib.Path, program: str) -> None:
-    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(program, tmp_path / "server", {"transit": seal}) as server:
+    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(
+        program, tmp_path / "server", {"transit": seal}
+    ) as server:
         fill(server)
         snapshot = save(server, tmp_path / "a.snap")
-        drill = Drill(server, tmp_path, "-vvv", holdfast_snapshot_file=snapshot, holdfast_seal=None)  # Only the host knows the seal.
+        # Only the host knows the seal.
+        drill = Drill(server, tmp_path, "-vvv", holdfast_snapshot_file=snapshot, holdfast_seal=None)
         assert drill.report()["counts"]["secrets"] == SECRETS
         assert seal["token"] not in drill.output
         keys = Api(seal["address"], seal["token"])
         keys.request("POST", "transit/keys/unseal/rotate").raise_for_status()
         keys.request("POST", "transit/keys/unseal/config", {"min_decryption_version": 2}).raise_for_status()
-        assert "cannot decrypt the snapshot" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("failed")["reason"]
+        assert (
+            "cannot decrypt the snapshot"
+            in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("failed")["reason"]
+        )
     server.keys.unlink()
-    assert "cannot be reached" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("archive_only")["reason"]
+    assert (
+        "cannot be reached" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("archive_only")["reason"]
+    )
     snapshot.write_bytes(snapshot.read_bytes()[:-20])
     Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("failed")
 
@@ -193,19 +235,31 @@ def test_a_snapshot_with_the_seal_awskms_is_restored(tmp_path: pathlib.Path, pro
             pytest.skip("this OpenBao was built without the seal awskms")
         server = stack.enter_context(SingleServer(program, tmp_path / "server", {"awskms": seal}))
         fill(server)
-        assert Drill(server, tmp_path, holdfast_snapshot_file=save(server, tmp_path / "a.snap")).report()["counts"]["secrets"] == SECRETS
+        assert (
+            Drill(server, tmp_path, holdfast_snapshot_file=save(server, tmp_path / "a.snap")).report()["counts"][
+                "secrets"
+            ]
+            == SECRETS
+        )
 
 
 @pytest.mark.promise("a refused drill fails")
 @any_product
-def test_a_snapshot_that_is_too_large_is_not_even_downloaded(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+def test_a_snapshot_that_is_too_large_is_not_even_downloaded(
+    server: SingleServer, tmp_path: pathlib.Path, schedule: dict
+) -> None:
     os.truncate(store(server, tmp_path, schedule), 1 << 40)
-    assert "MiB of memory, and only" in Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("refused")["reason"]
+    assert (
+        "MiB of memory, and only"
+        in Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("refused")["reason"]
+    )
 
 
 @gate
 @any_product
-def test_a_cluster_that_allows_no_drill_fails_it_except_in_a_workflow(server: SingleServer, tmp_path: pathlib.Path) -> None:
+def test_a_cluster_that_allows_no_drill_fails_it_except_in_a_workflow(
+    server: SingleServer, tmp_path: pathlib.Path
+) -> None:
     for given, status in (({}, 2), ({"holdfast_result_snapshot": "/saved.dump"}, 0)):
         drill = Drill(server, tmp_path, holdfast_storage="postgresql", **given)
         assert drill.process.wait() == status, drill.output
@@ -245,12 +299,16 @@ KILLS = [
 
 @any_product
 @pytest.mark.parametrize(("step", "victim"), KILLS)
-def test_nothing_is_left_after_a_kill(server: SingleServer, tmp_path: pathlib.Path, schedule: dict, step: str, victim: str) -> None:
+def test_nothing_is_left_after_a_kill(
+    server: SingleServer, tmp_path: pathlib.Path, schedule: dict, step: str, victim: str
+) -> None:
     store(server, tmp_path, schedule)
     if step == "download":
         (tmp_path / "bin").mkdir()
         hang = f'{shutil.which("rclone")} "$@"; exec -a hanging-rclone sleep 600'
-        (tmp_path / "bin" / "rclone").write_text(f'#!/bin/bash\n[[ $* == cat*.snap ]] || exec {shutil.which("rclone")} "$@"\n{hang}\n')
+        (tmp_path / "bin" / "rclone").write_text(
+            f'#!/bin/bash\n[[ $* == cat*.snap ]] || exec {shutil.which("rclone")} "$@"\n{hang}\n'
+        )
         (tmp_path / "bin" / "rclone").chmod(0o755)
     drill, found = Drill(server, tmp_path, holdfast_snapshot_schedule=schedule), {}
 
@@ -258,16 +316,27 @@ def test_nothing_is_left_after_a_kill(server: SingleServer, tmp_path: pathlib.Pa
         found.clear()
         found.update(descendants(drill.process.pid))
         assert drill.process.poll() is None, drill.output
-        return [pid for pid, command in found.items() if STEPS[step] in command and os.kill(pid, signal.SIGSTOP) is None]
+        return [
+            pid for pid, command in found.items() if STEPS[step] in command and os.kill(pid, signal.SIGSTOP) is None
+        ]
 
     try:
         until(step_has_begun)  # The stopped process keeps the drill from ending by itself.
         secrets = [*server.shares(), *schedule["environment"].values()]
-        files = [path for path in tmp_path.rglob("*") if path.is_file() and path.name not in ("hosts.json", "settings.json")]
+        files = [
+            path for path in tmp_path.rglob("*") if path.is_file() and path.name not in ("hosts.json", "settings.json")
+        ]
         visible = " ".join([*found.values(), *(path.read_text(errors="replace") for path in files)])
         assert [secret for secret in secrets if secret in visible] == []
-        named = {"playbook": drill.process.pid, "worker": next(pid for pid in found if "ansible-playbook" in found[pid])}
-        os.kill(named.get(victim) or next(pid for pid in (found if victim == "bwrap" else reversed(found)) if victim in found[pid]), 9)
+        named = {
+            "playbook": drill.process.pid,
+            "worker": next(pid for pid in found if "ansible-playbook" in found[pid]),
+        }
+        os.kill(
+            named.get(victim)
+            or next(pid for pid in (found if victim == "bwrap" else reversed(found)) if victim in found[pid]),
+            9,
+        )
         assert drill.process.wait(100)
         until(lambda: not any(map(is_running, found)))
         assert not list(drill.scratch.iterdir())
@@ -309,7 +378,10 @@ def test_a_socket_as_the_only_audit_device_is_named(tmp_path: pathlib.Path) -> N
     with socket.create_server(("127.0.0.1", 0)) as listener, SingleServer(LIVE, tmp_path / "server") as server:
         enable_audit(server, "socket", address=f"127.0.0.1:{listener.getsockname()[1]}")
         snapshot = save(server, tmp_path / "a.snap")
-    assert "none of its audit devices works" in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("refused")["reason"]
+    assert (
+        "none of its audit devices works"
+        in Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report("refused")["reason"]
+    )
 
 
 @gate
@@ -338,8 +410,12 @@ def postgres() -> t.Iterator[Postgres]:
 
 @pytest.mark.live
 @needs_live
-def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(postgres: Postgres, tmp_path: pathlib.Path) -> None:
-    """The real server is stopped before the leases end. It removes the users once it is back, so the copy would have done so too.
+def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(
+    postgres: Postgres, tmp_path: pathlib.Path
+) -> None:
+    """The real server is stopped before the leases end.
+
+    It removes the users once it is back, so the copy would have done so too.
 
     The seal gives the sandbox a relay, which must not help the copy to reach the database.
     """
@@ -349,7 +425,9 @@ def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(postgr
             return len(connection.execute("SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'").fetchall())
 
     lease, log = 10, tmp_path / "audit.log"
-    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(LIVE, tmp_path / "server", {"transit": seal}) as server:
+    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(
+        LIVE, tmp_path / "server", {"transit": seal}
+    ) as server:
         enable_audit(server, "file", file_path=str(log))
         fill(server)
         server.request("POST", "sys/mounts/database", {"type": "database"}).raise_for_status()
@@ -374,10 +452,13 @@ def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(postgr
 
 
 @gate
-@pytest.mark.parametrize(("name", "reason"), [("core/keyring", "failed on it"), ("logical/", "these secrets differ: one/a, ")])
+@pytest.mark.parametrize(
+    ("name", "reason"), [("core/keyring", "failed on it"), ("logical/", "these secrets differ: one/a, ")]
+)
 def test_a_holdfast_that_cannot_read_the_data_fails(tmp_path: pathlib.Path, name: str, reason: str) -> None:
     archive = faulty_archive(tmp_path, f'"{name}', f'"other-{name}')
-    with SingleServer(HOLDFAST, tmp_path / "server") as server:  # The shared server may hold the snapshot job's record too.
+    # The shared server may hold the snapshot job's record too.
+    with SingleServer(HOLDFAST, tmp_path / "server") as server:
         fill(server)
         given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_node_archive": archive}
         report = Drill(server, tmp_path, **given).report("failed")
@@ -392,16 +473,22 @@ def test_a_release_that_does_not_start_fails(tmp_path: pathlib.Path) -> None:
     program = pathlib.Path(LIVE).name
     release = tmp_path / f"{program}_9.9.9_linux_amd64.zip"
     with zipfile.ZipFile(release, "w") as packed:
-        packed.writestr(program, pathlib.Path("/bin/false").read_bytes() + b"github.com/hashicorp/vault github.com/openbao/openbao 9.9.9")
+        packed.writestr(
+            program,
+            pathlib.Path("/bin/false").read_bytes() + b"github.com/hashicorp/vault github.com/openbao/openbao 9.9.9",
+        )
     with SingleServer(LIVE, tmp_path / "server") as server:
         snapshot = save(server, tmp_path / "a.snap")
-    reason = Drill(server, tmp_path, holdfast_snapshot_file=snapshot, holdfast_release=release).report("failed")["reason"]
+    reason = Drill(server, tmp_path, holdfast_snapshot_file=snapshot, holdfast_release=release).report("failed")[
+        "reason"
+    ]
     assert f"the upgrade to {release.name} failed on it: the server ended with status 1" in reason
 
 
 @gate
 @pytest.mark.skipif(
-    not (shutil.which("micromamba") or shutil.which("conda")), reason="there is no micromamba or conda to install Vault with"
+    not (shutil.which("micromamba") or shutil.which("conda")),
+    reason="there is no micromamba or conda to install Vault with",
 )
 def test_an_upgrade_of_vault_is_rehearsed(tmp_path: pathlib.Path) -> None:
     with SingleServer(live_server.installed(live_server.OLDER), tmp_path / "server") as server:
@@ -425,7 +512,10 @@ def test_a_local_cluster_of_0_2_rehearses_its_upgrade_on_a_standby(tmp_path: pat
         assert "with holdfast 0.2.0" in said
         assert f"The drill on {cluster.leader()}" not in said
         assert "upgrade: " not in said
-        cluster.archive, installed = build_archive(ROOT / ".state" / "cache"), sorted((cluster.state / "cluster" / "opt").iterdir())
+        cluster.archive, installed = (
+            build_archive(ROOT / ".state" / "cache"),
+            sorted((cluster.state / "cluster" / "opt").iterdir()),
+        )
         said = cluster.play("drill", "-e", "holdfast_drill_host=n3").output
         assert "The drill on n3 passed" in said
         assert "reads the same secrets" in said

@@ -22,7 +22,9 @@ def tree(directory: pathlib.Path) -> set[str]:
 
 
 def store(cluster: LocalCluster, name: str, value: str, server: str = "n1") -> None:
-    answer = cluster.session().post(f"{cluster.url(server)}/v1/secret/data/{name}", json={"data": {"v": value}}, timeout=20)
+    answer = cluster.session().post(
+        f"{cluster.url(server)}/v1/secret/data/{name}", json={"data": {"v": value}}, timeout=20
+    )
     answer.raise_for_status()
 
 
@@ -85,14 +87,21 @@ def assert_the_next_steps_work(shown: str) -> None:
     """Run the printed commands verbatim."""
     lines = [line.strip() for line in shown.splitlines()]
     command = next(line for line in lines if line.startswith(". ") and line.endswith(" && holdfast status"))
-    listed = subprocess.run(["sh", "-ec", f"{command}; holdfast operator raft list-peers"], capture_output=True, text=True, check=False)
+    listed = subprocess.run(
+        ["sh", "-ec", f"{command}; holdfast operator raft list-peers"], capture_output=True, text=True, check=False
+    )
     assert listed.returncode == 0, listed.stderr
     assert all(name in listed.stdout for name in ("n1", "n2", "n3"))
 
 
 def test_nothing_private_is_readable_by_others(cluster: LocalCluster) -> None:
     base = cluster.state / "cluster"
-    for path in [*(base / "etc").rglob("*"), *(base / "lib").rglob("*"), *(base / "secrets").rglob("*"), *base.glob("pki/*.key")]:
+    for path in [
+        *(base / "etc").rglob("*"),
+        *(base / "lib").rglob("*"),
+        *(base / "secrets").rglob("*"),
+        *base.glob("pki/*.key"),
+    ]:
         if "/opt/" not in str(path):
             assert stat.S_IMODE(path.stat().st_mode) & 0o077 == 0, path
 
@@ -143,7 +152,10 @@ def test_restore_brings_back_the_saved_state(cluster: LocalCluster) -> None:
 def test_restore_refuses_an_invalid_file(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     rubbish = tmp_path / "cut.snap"
     rubbish.write_bytes((cluster.state / "saved" / "a.snap").read_bytes()[:-1])
-    assert "not a complete snapshot" in cluster.play("restore", "-e", f"holdfast_snapshot_file={rubbish}", fails=True).output
+    assert (
+        "not a complete snapshot"
+        in cluster.play("restore", "-e", f"holdfast_snapshot_file={rubbish}", fails=True).output
+    )
     assert "Name the file" in cluster.play("restore", fails=True).output
     assert fetch(cluster, "a") == "before"
 

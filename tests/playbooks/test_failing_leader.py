@@ -29,11 +29,19 @@ def test_the_change_is_undone_on_every_server(tmp_path, archive, product, playbo
         before = [file.read_text() for file in files]
         (log := tmp_path / "audit.log").symlink_to("/dev/full")
         change = {"holdfast_audit": [{"type": "file", "options": {"file_path": str(log), "mode": "0000"}}]}
-        said = " ".join(cluster.play(playbook, "-e", json.dumps({**change, "holdfast_wait_timeout": 30}), fails=True).output.split())
+        said = " ".join(
+            cluster.play(playbook, "-e", json.dumps({**change, "holdfast_wait_timeout": 30}), fails=True).output.split()
+        )
         final = said.rpartition("TASK [Report the failure]")[2]
-        assert [words for words in ("rolled back on", "serves requests again", "The log of", "audit") if words not in final] == [], said
+        assert [
+            words for words in ("rolled back on", "serves requests again", "The log of", "audit") if words not in final
+        ] == [], said
         assert ([file.read_text() for file in files], cluster.pid(leader)) == (before, pid)
-        until(lambda: cluster.session().post(f"{cluster.url(leader)}/v1/sys/mounts/kv", json={"type": "kv"}, timeout=20).ok)
+        until(
+            lambda: (
+                cluster.session().post(f"{cluster.url(leader)}/v1/sys/mounts/kv", json={"type": "kv"}, timeout=20).ok
+            )
+        )
         assert cluster.play("build").changed == 0
     finally:
         cluster.archive = ""

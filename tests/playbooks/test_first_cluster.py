@@ -29,7 +29,9 @@ def typed(cluster: LocalCluster, home: pathlib.Path, command: str) -> str:
     """Run a command in a shell that has sourced the cluster's environment file, and return its output."""
     source = f". {shlex.quote(str(cluster.state / 'cluster' / 'env'))}"
     environment = {**os.environ, "HOME": str(home)}
-    done = subprocess.run(["sh", "-ec", f"{source}\n{command}"], cwd=home, env=environment, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ["sh", "-ec", f"{source}\n{command}"], cwd=home, env=environment, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
     return done.stdout
 

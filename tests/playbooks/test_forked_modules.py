@@ -27,8 +27,12 @@ TASKS = {
     "template": command(r"printf '\173\173 6 * 7 }}'"),
     "failure": command("echo no >&2; exit 3"),
     "check_mode": {**command("touch made"), "check_mode": True},
-    "copy": {"holdfast.raft.on_controller": {"copy": {"content": "text", "dest": "{{ playbook_dir }}/file", "mode": "0600"}}},
-    "warning": {"holdfast.raft.on_controller": {"file": {"path": "link", "src": "missing", "state": "link", "force": True}}},
+    "copy": {
+        "holdfast.raft.on_controller": {"copy": {"content": "text", "dest": "{{ playbook_dir }}/file", "mode": "0600"}}
+    },
+    "warning": {
+        "holdfast.raft.on_controller": {"file": {"path": "link", "src": "missing", "state": "link", "force": True}}
+    },
     "bad_option": {"holdfast.raft.raft_info": {"timeout": SECRET}},
     "no_server": {"holdfast.raft.raft_step_down": {"node_ids": ["n1"], "wait_timeout": 0}},
     "process": command("cat /proc/$PPID/cmdline"),
@@ -64,7 +68,9 @@ def results(place: pathlib.Path, **environment: str) -> tuple[dict, str]:
         (place / name).unlink(missing_ok=True)
     tasks = [{**task, "register": f"r_{name}", "ignore_errors": True} for name, task in TASKS.items()]
     every = ", ".join(f"'{name}': r_{name}" for name in TASKS)
-    tasks.append({"ansible.builtin.copy": {"content": f"{{{{ {{{every}}} | to_json }}}}", "dest": str(place / "results.json")}})
+    tasks.append(
+        {"ansible.builtin.copy": {"content": f"{{{{ {{{every}}} | to_json }}}}", "dest": str(place / "results.json")}}
+    )
     output = run(place, {"vars": {"holdfast_api": UNREACHABLE}, "tasks": tasks}, **environment)
     found = json.loads((place / "results.json").read_text())
     return {name: {field: result.get(field) for field in FIELDS} for name, result in found.items()}, output
@@ -83,7 +89,9 @@ def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
     assert "no leader found" in forked["no_server"]["msg"]
     assert not (tmp_path / "made").exists()
     assert SECRET not in json.dumps(forked)
-    assert SECRET not in "".join(line for line in output.splitlines() if "play.yml" not in line and '"hosts"' not in line)
+    assert SECRET not in "".join(
+        line for line in output.splitlines() if "play.yml" not in line and '"hosts"' not in line
+    )
 
 
 def test_the_controller_needs_no_home_directory_of_its_account(tmp_path: pathlib.Path) -> None:
@@ -96,13 +104,18 @@ def test_the_snapshot_job_is_installed_on_the_host_after_the_controller_made_its
     """The host's Python is a script that asks for a token once, so that the test needs neither systemd nor root."""
     python, calls = tmp_path / "python", tmp_path / "calls"
     python.write_text(
-        f"#!/bin/sh\ncat >/dev/null\n"
-        f"""if [ -e {calls} ]; then echo '{{"changed": true}}'; else echo '{{"needs": "token", "sealed": false}}'; fi\n"""
+        "#!/bin/sh\ncat >/dev/null\n"
+        f"""if [ -e {calls} ]; then echo '{{"changed": true}}'; else echo '{{"needs": "token", "sealed": false}}'; """
+        """fi\n"""
         f"echo call >>{calls}\n"
     )
     python.chmod(0o755)
     with SingleServer(HOLDFAST, tmp_path / "server") as server:
         job = {"cluster_name": "test", "url": server.url, "schedule": {"to": str(tmp_path / "store")}}
-        variables = {"holdfast_api": server.options(), "ansible_python_interpreter": str(python), "ansible_pipelining": True}
+        variables = {
+            "holdfast_api": server.options(),
+            "ansible_python_interpreter": str(python),
+            "ansible_pipelining": True,
+        }
         run(tmp_path, {"vars": variables, "tasks": [{"holdfast.raft.snapshot_job": job}]})
     assert calls.read_text().split() == ["call", "call"]

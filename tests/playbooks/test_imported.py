@@ -28,7 +28,10 @@ class Repository:
         self.directory = directory
         self.collection = collections / "ansible_collections/holdfast/raft"
         self._variables = {"holdfast_local_dir": str(directory / "cluster"), "holdfast_node_archive": archive}
-        self.write("ansible.cfg", f"[defaults]\ninventory = inventory/hosts.yml\ncollections_path = {collections}\nnocolor = true\n")
+        self.write(
+            "ansible.cfg",
+            f"[defaults]\ninventory = inventory/hosts.yml\ncollections_path = {collections}\nnocolor = true\n",
+        )
         self.set_variables()
 
     def write(self, name, content):
@@ -60,7 +63,9 @@ class Repository:
 
     def site(self, *playbooks, options="", fails=False, **keywords):
         """Run a site.yml that imports these playbooks before a play of its own, and return the output."""
-        self.write("site.yml", [*({"import_playbook": f"holdfast.raft.{name}", **keywords} for name in playbooks), WEB_PLAY])
+        self.write(
+            "site.yml", [*({"import_playbook": f"holdfast.raft.{name}", **keywords} for name in playbooks), WEB_PLAY]
+        )
         return self.shell(f"ansible-playbook site.yml {options}", fails)
 
     def search_collection(self, finds_files):
@@ -76,7 +81,9 @@ class Repository:
 def installation(tmp_path_factory):
     directory = tmp_path_factory.mktemp("installation")
     package = artefact.build(ROOT, directory, wheels=False, names=checkout.files(tracked=True))
-    Repository(directory, directory / "collections", "").shell(f"ansible-galaxy collection install --offline {package.name}")
+    Repository(directory, directory / "collections", "").shell(
+        f"ansible-galaxy collection install --offline {package.name}"
+    )
     return directory / "collections"
 
 
@@ -114,14 +121,19 @@ def test_bad_variables_stop_an_imported_playbook(repository):
     assert "did you mean holdfast_force?" in repository.site("unseal", vars={"holdfast_forc": True}, fails=True)
     cut_value = "-e holdfast_release='openbao 2.6.2'"
     assert "-e has cut the value of holdfast_release" in repository.site("build", options=cut_value, fails=True)
-    assert "-e has cut the value of holdfast_release" in repository.shell(f"ansible-playbook holdfast.raft.build {cut_value}", fails=True)
+    assert "-e has cut the value of holdfast_release" in repository.shell(
+        f"ansible-playbook holdfast.raft.build {cut_value}", fails=True
+    )
     repository.write("own.yml", [{"hosts": "n1", "gather_facts": False, "roles": ["holdfast.raft.holdfast_node"]}])
     assert "-e has cut the value" in repository.shell(f"ansible-playbook own.yml --check {cut_value}", fails=True)
 
 
 @pytest.mark.parametrize("lookup", ["file", "template"])
 def test_a_failed_lookup_names_its_entry_and_file(repository, lookup):
-    policy = {"path": "sys/policies/acl/web", "data": {"policy": f"planted {{{{ lookup('{lookup}', 'policies/web.hcl') }}}}"}}
+    policy = {
+        "path": "sys/policies/acl/web",
+        "data": {"policy": f"planted {{{{ lookup('{lookup}', 'policies/web.hcl') }}}}"},
+    }
     repository.set_variables(holdfast_config="{{ policies }}", policies=[{"path": "sys/mounts/kv"}, policy])
     output = repository.site("configure", fails=True)
     assert "cannot read the file policies/web.hcl" in output

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each documented installation gives a collection that builds a holdfast cluster, outside the checkout and with no further step."""
+"""Each documented installation gives a collection that builds a holdfast cluster, outside the checkout and with no
+further step.
+"""
 
 from __future__ import annotations
 
@@ -26,10 +28,18 @@ PAGE = (ROOT / "docs" / "installation.md").read_text()
 
 def run(place: pathlib.Path, *command: object, **variables: str) -> str:
     """Run a command without the checkout's Ansible and make settings, and return its output."""
-    environment = {name: value for name, value in os.environ.items() if not name.startswith(("ANSIBLE_", "HOLDFAST_", "MAKE"))}
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith(("ANSIBLE_", "HOLDFAST_", "MAKE"))
+    }
     environment |= {"ANSIBLE_HOME": str(place / "ansible"), **variables}
     done = subprocess.run(
-        list(map(str, command)), cwd=place, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        list(map(str, command)),
+        cwd=place,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout + done.stderr
@@ -53,7 +63,11 @@ def built_cluster(place: pathlib.Path, programs: pathlib.Path) -> t.Iterator[Loc
     inventory = place / "inventories" / "local.yml"  # Its archive cache is then empty.
     inventory.parent.mkdir()
     shutil.copy(ROOT / "inventories" / "local.yml", inventory)
-    variables = {"HOLDFAST_STATE_DIR": str(place / "cluster"), "HOLDFAST_BASE_PORT": str(cluster.base), "ANSIBLE_PIPELINING": "true"}
+    variables = {
+        "HOLDFAST_STATE_DIR": str(place / "cluster"),
+        "HOLDFAST_BASE_PORT": str(cluster.base),
+        "ANSIBLE_PIPELINING": "true",
+    }
     playbook = (programs / "ansible-playbook", "-i", inventory)
     try:
         run(place, *playbook, "holdfast.raft.build", **variables)
@@ -72,7 +86,9 @@ def assert_stores_a_secret(cluster: LocalCluster) -> None:
 
 def installed_files(place: pathlib.Path) -> dict[str, str]:
     """Return the checksums of the installed collection's files."""
-    listed = json.loads((place / "ansible" / "collections" / "ansible_collections" / "holdfast" / "raft" / "FILES.json").read_text())
+    listed = json.loads(
+        (place / "ansible" / "collections" / "ansible_collections" / "holdfast" / "raft" / "FILES.json").read_text()
+    )
     return {file["name"]: file["chksum_sha256"] for file in listed["files"]}
 
 
@@ -91,7 +107,9 @@ def test_a_collection_installed_from_git_builds_a_cluster(repository: pathlib.Pa
 
 
 @pytest.mark.gate  # The host scenarios in CI install the artefact too.
-def test_a_collection_installed_from_the_artefact_builds_a_cluster(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
+def test_a_collection_installed_from_the_artefact_builds_a_cluster(
+    repository: pathlib.Path, tmp_path: pathlib.Path
+) -> None:
     """The controller is the environment that `make dist` sets up: it has Ansible and no development tools."""
     clone, target = tmp_path / "clone", f"cp3{sys.version_info.minor}-{platform.machine()}-glibc2.28"
     run(tmp_path, "git", "clone", "--quiet", repository, clone)
@@ -112,5 +130,9 @@ def test_pip_installs_the_server_from_git(repository: pathlib.Path, tmp_path: pa
     assert f'pip install "{address}"' in PAGE
     run(tmp_path, sys.executable, "-m", "venv", "venv")
     run(tmp_path, "venv/bin/pip", "install", "--quiet", "--no-compile", address.replace("URL", repository.as_uri()))
-    (tmp_path / "server.hcl").write_text('storage "inmem" {}\nlistener "tcp" { tls_disable = true }\napi_addr = "http://127.0.0.1:1"\n')
-    assert "The configuration can be used" in run(tmp_path, "venv/bin/holdfast", "server", "-config=server.hcl", "-check")
+    (tmp_path / "server.hcl").write_text(
+        'storage "inmem" {}\nlistener "tcp" { tls_disable = true }\napi_addr = "http://127.0.0.1:1"\n'
+    )
+    assert "The configuration can be used" in run(
+        tmp_path, "venv/bin/holdfast", "server", "-config=server.hcl", "-check"
+    )

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that kill a playbook at various points. The next run must finish the work, and the run after that must change nothing.
+"""Tests that kill a playbook at various points.
+
+The next run must finish the work, and the run after that must change nothing.
 
 test_size.py interrupts the first build.
 """
@@ -68,15 +70,21 @@ def test_shrink_killed_before_and_after_the_removal(cluster: LocalCluster) -> No
 
 
 def restored(cluster: LocalCluster, server: str) -> t.Any:
-    return cluster.session().get(f"{cluster.url(server)}/v1/secret/data/a", timeout=20).json().get("data", {}).get("data")
+    return (
+        cluster.session().get(f"{cluster.url(server)}/v1/secret/data/a", timeout=20).json().get("data", {}).get("data")
+    )
 
 
-def test_a_restore_into_another_cluster_killed_in_the_middle(cluster: LocalCluster, tmp_path_factory: t.Any, archive: str) -> None:
+def test_a_restore_into_another_cluster_killed_in_the_middle(
+    cluster: LocalCluster, tmp_path_factory: t.Any, archive: str
+) -> None:
     members = cluster.play("status", "-e", "holdfast_status_fail=false", nodes=5).output
     assert "leader" in members
     stayed = re.findall(r"(?m)^[\s-]+(n\d)  ", members)[0]
     session, base = cluster.session(), cluster.url(stayed)
-    session.post(f"{base}/v1/sys/mounts/secret", json={"type": "kv", "options": {"version": "2"}}, timeout=20).raise_for_status()
+    session.post(
+        f"{base}/v1/sys/mounts/secret", json={"type": "kv", "options": {"version": "2"}}, timeout=20
+    ).raise_for_status()
     session.post(f"{base}/v1/secret/data/a", json={"data": {"v": "kept"}}, timeout=20).raise_for_status()
     path = cluster.state / "a.snap"
     cluster.play("snapshot", "-e", f"holdfast_snapshot_file={path}", nodes=5)
@@ -117,8 +125,19 @@ def foreigner(cluster: LocalCluster, other: LocalCluster, leader: str) -> str:
         "wait_timeout": 20,
     }
     program = str(pathlib.Path(sys.executable).parent / "ansible")
-    command = [program, "localhost", "-i", "localhost,", "-c", "local", "-e", f"ansible_python_interpreter='{sys.executable}'"]
+    command = [
+        program,
+        "localhost",
+        "-i",
+        "localhost,",
+        "-c",
+        "local",
+        "-e",
+        f"ansible_python_interpreter='{sys.executable}'",
+    ]
     command += ["-m", "holdfast.raft.raft_join", "-a", json.dumps(options)]
-    done = subprocess.run(command, env=cluster.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+    done = subprocess.run(
+        command, env=cluster.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+    )
     assert done.returncode != 0
     return " ".join((done.stdout + done.stderr).split())

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of what a job does with its home before it contacts a server. Each job has a network namespace of its own, as in AWX."""
+"""Tests of what a job does with its home before it contacts a server.
+
+Each job has a network namespace of its own, as in AWX.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +23,26 @@ pytestmark = [needs_bwrap]
 def launch(place: pathlib.Path, number: int, *arguments: object, **variables: object) -> subprocess.Popen[str]:
     given = {"holdfast_home": f"{place}/mount/home", "holdfast_persistent_paths": [f"{place}/mount"], **variables}
     inventory = place / f"hosts-{number}.json"
-    inventory.write_text(json.dumps({"holdfast": {"vars": given, "hosts": {"127.0.0.1": {"ansible_connection": "local"}}}}))
-    own = {"HOME": place, "ANSIBLE_COLLECTIONS_PATH": collections_path(), "AWX_PRIVATE_DATA_DIR": "/runner", "JOB_ID": str(number)}
-    sandbox = ["bwrap", "--dev-bind", "/", "/", "--unshare-net", "--unshare-pid", "--proc", "/proc", "--die-with-parent"]
+    inventory.write_text(
+        json.dumps({"holdfast": {"vars": given, "hosts": {"127.0.0.1": {"ansible_connection": "local"}}}})
+    )
+    own = {
+        "HOME": place,
+        "ANSIBLE_COLLECTIONS_PATH": collections_path(),
+        "AWX_PRIVATE_DATA_DIR": "/runner",
+        "JOB_ID": str(number),
+    }
+    sandbox = [
+        "bwrap",
+        "--dev-bind",
+        "/",
+        "/",
+        "--unshare-net",
+        "--unshare-pid",
+        "--proc",
+        "/proc",
+        "--die-with-parent",
+    ]
     return subprocess.Popen(
         [*sandbox, PROGRAMS / "ansible-playbook", "-i", inventory, *arguments],
         env={"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8", "PYTHONUNBUFFERED": "1", **own},
@@ -41,7 +61,9 @@ def test_a_second_job_waits_until_the_first_one_is_killed(tmp_path: pathlib.Path
         try:
             assert any(line.startswith("TASK") for line in first.stdout)
             second = launch(tmp_path, 42, "holdfast.raft.configure")
-            assert next(line for line in second.stdout if line.startswith(("Job", "TASK"))).startswith("Job 41 of AWX is changing")
+            assert next(line for line in second.stdout if line.startswith(("Job", "TASK"))).startswith(
+                "Job 41 of AWX is changing"
+            )
         finally:
             first.kill()
     with second:
@@ -57,7 +79,9 @@ def test_a_second_job_waits_until_the_first_one_is_killed(tmp_path: pathlib.Path
         ("'password', holdfast_home ~ '/password'", False, False),
     ],
 )
-def test_a_generated_password_must_persist(tmp_path: pathlib.Path, lookup: str, as_extra_variable: bool, refused: bool) -> None:
+def test_a_generated_password_must_persist(
+    tmp_path: pathlib.Path, lookup: str, as_extra_variable: bool, refused: bool
+) -> None:
     password = f"{{{{ lookup({lookup.replace('PLACE', str(tmp_path))}) }}}}"
     config = {"holdfast_config": [{"path": "auth/userpass/users/ada", "write_only": {"password": password}}]}
     extra, inventory = (config, {}) if as_extra_variable else ({}, config)

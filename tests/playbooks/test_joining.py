@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of automatic joining, secrets in the servers' environment and archives with extras. The tests depend on each other."""
+"""Tests of automatic joining, secrets in the servers' environment and archives with extras.
+
+The tests depend on each other.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +78,10 @@ def test_build_with_an_extra_and_a_secret(cluster: LocalCluster) -> None:
             {"holdfast_retry_join": [{"auto_join": "provider=aws secret_access_key=planted"}]},
             "the value of secret_access_key in auto_join is a secret",
         ),
-        ({"holdfast_retry_join": [{"auto_join": "provider=aws region=x"}]}, "provider aws needs the extra aws. Nothing was changed"),
+        (
+            {"holdfast_retry_join": [{"auto_join": "provider=aws region=x"}]},
+            "provider aws needs the extra aws. Nothing was changed",
+        ),
         ({"holdfast_auto_join": "provider=mdns service=x"}, "provider mdns needs the extra mdns"),
         ({"holdfast_seal": {"awskms": {"kms_key_id": "alias/a"}}}, "seal awskms needs the extra aws"),
         ({"holdfast_retry_join": [{"leader_api_addr": "n1"}]}, "is not an API address"),
@@ -84,7 +90,9 @@ def test_build_with_an_extra_and_a_secret(cluster: LocalCluster) -> None:
         ({"holdfast_extras": "{{ ['srv'] if inventory_hostname == 'n1' else [] }}"}, "with different holdfast_extras"),
     ],
 )
-def test_invalid_settings_are_refused_before_any_change(cluster: LocalCluster, changed: dict[str, t.Any], text: str) -> None:
+def test_invalid_settings_are_refused_before_any_change(
+    cluster: LocalCluster, changed: dict[str, t.Any], text: str
+) -> None:
     """Only one case uses check mode, because the same code validates all of them."""
     check = ("--check",) if "holdfast_environment" in changed else ()
 
@@ -101,7 +109,12 @@ def test_invalid_settings_are_refused_before_any_change(cluster: LocalCluster, c
 
 
 def test_a_changed_secret_or_list_of_extras_requires_a_restart(cluster: LocalCluster) -> None:
-    assert cluster.play("build", *given(cluster, holdfast_environment={"AWS_SECRET_ACCESS_KEY": "another"}), "--check").changed > 0
+    assert (
+        cluster.play(
+            "build", *given(cluster, holdfast_environment={"AWS_SECRET_ACCESS_KEY": "another"}), "--check"
+        ).changed
+        > 0
+    )
     assert cluster.play("build", *given(cluster, holdfast_extras="srv,mdns"), "--check").changed > 0
     other = [{"leader_api_addr": cluster.url("n1")}]
     written = cluster.play("build", *given(cluster, holdfast_retry_join=other), "--check", "--diff")
@@ -128,7 +141,10 @@ def test_a_server_discovers_its_cluster(cluster: LocalCluster) -> None:
     path = cluster.state / "role.yml"
     path.write_text(json.dumps([play]))
     cluster.play(str(path.with_suffix("")), *given(cluster), nodes=5)
-    until(lambda: cluster.get("sys/seal-status", "n4")["initialized"], lambda: cluster.get("sys/storage/raft/join-status", "n4"))
+    until(
+        lambda: cluster.get("sys/seal-status", "n4")["initialized"],
+        lambda: cluster.get("sys/storage/raft/join-status", "n4"),
+    )
     assert cluster.get("sys/storage/raft/join-status", "n4")["pending"]
     assert "a cluster to join was found" in (cluster.state / "cluster" / "log" / "n4" / "holdfast.log").read_text()
     assert set(cluster.members()) == set(NODES)

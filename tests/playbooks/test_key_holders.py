@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of a cluster whose unseal keys are encrypted for three key holders. The tests depend on each other and run in order."""
+"""Tests of a cluster whose unseal keys are encrypted for three key holders.
+
+The tests depend on each other and run in order.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,10 @@ def people() -> t.Iterator[list[Keeper]]:
 
 @pytest.fixture(scope="module")
 def shares(cluster: LocalCluster, people: list[Keeper]) -> dict[str, pathlib.Path]:
-    """Build until the first server is initialised and sealed. Give each key holder a key, and leave the token on the controller."""
+    """Build until the first server is initialised and sealed.
+
+    Give each key holder a key, and leave the token on the controller.
+    """
     keys = {"holdfast_pgp_keys": [str(keeper.public_key) for keeper in people]}
     output = " ".join(cluster.play("build", "-e", json.dumps(keys)).output.split())
     assert "is sealed: 0 of 3 shares. Give each key holder their encrypted share" in output
@@ -72,11 +78,14 @@ def test_key_holders_unseal_the_first_server_and_then_the_joining_ones(
     cluster.play("build", *OTHERS)
     assert [cluster.get("sys/seal-status", name)["sealed"] for name in NAMES] == [False, True, True]
     unseal(cluster, people, shares, servers=2)
-    until(lambda: cluster.members() == dict.fromkeys(NAMES, True))  # A build that sees autopilot's promotions reports them as a change.
+    # A build that sees autopilot's promotions reports them as a change.
+    until(lambda: cluster.members() == dict.fromkeys(NAMES, True))
     assert cluster.play("build", *OTHERS).changed == 0
 
 
-def test_a_change_restarts_one_server_after_the_other(cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathlib.Path]) -> None:
+def test_a_change_restarts_one_server_after_the_other(
+    cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathlib.Path]
+) -> None:
     """The second server waits until the key holders unseal the first. In this test, the wait times out."""
     change = ("-e", "holdfast_node_log_format=standard", "-e", "holdfast_wait_timeout=3")
     assert "is not restarted" in " ".join(cluster.play("build", *OTHERS, *change, fails=True).output.split())

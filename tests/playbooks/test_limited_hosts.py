@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The snapshot job and the drill on a host with Python 3.8, and with a program that only the server's account may run."""
+"""The snapshot job and the drill on a host with Python 3.8, and with a program that only the server's account may
+run.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +31,8 @@ def python() -> str:
 
 def test_every_module_for_hosts_loads_on_the_oldest_python(python: str, tmp_path: pathlib.Path) -> None:
     (tmp_path / "ansible").symlink_to(pathlib.Path(sysconfig.get_path("purelib"), "ansible"))
-    names = {path.stem for path in (ROOT / "plugins" / "modules").glob("*.py")} - {"config_export"}  # It runs on the controller.
+    # It runs on the controller.
+    names = {path.stem for path in (ROOT / "plugins" / "modules").glob("*.py")} - {"config_export"}
     code = f"from ansible_collections.holdfast.raft.plugins.modules import {', '.join(sorted(names))}"
     environment = {"PYTHONPATH": f"{tmp_path}:{collections_path()}"}
     done = subprocess.run([python, "-B", "-c", code], env=environment, capture_output=True, text=True, check=False)
@@ -48,12 +51,17 @@ def test_a_scheduled_snapshot_with_an_audit_device_passes_the_drill(python: str,
     for path in (program, tmp_path / "private"):
         os.chown(path, NOBODY, NOBODY)
         os.chmod(path, 0o700)
-    schedule, audit = {"to": str(tmp_path / "store")}, {"type": "file", "options": {"file_path": f"{tmp_path}/audit logs/requests.log"}}
+    schedule, audit = (
+        {"to": str(tmp_path / "store")},
+        {"type": "file", "options": {"file_path": f"{tmp_path}/audit logs/requests.log"}},
+    )
     with SingleServer(program, tmp_path / "server", settings={"unsafe_allow_api_audit_creation": True}) as server:
         fill(server)
         server.request("PUT", "sys/audit/main", audit).raise_for_status()
         job = ScheduledJob(server, tmp_path / "job", schedule)
         job.python = python
         job.run(snapshot=True)
-        report = Drill(server, tmp_path, holdfast_snapshot_schedule=schedule, ansible_python_interpreter=python).report()
+        report = Drill(
+            server, tmp_path, holdfast_snapshot_schedule=schedule, ansible_python_interpreter=python
+        ).report()
     assert report["counts"]["secrets"] == SECRETS

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of each playbook with a token that has only the intended policies. The tests depend on each other and run in order."""
+"""Tests of each playbook with a token that has only the intended policies.
+
+The tests depend on each other and run in order.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,9 @@ def given(cluster: LocalCluster, *jobs: str) -> tuple[str, str]:
     path = cluster.state / f"token-{'-'.join(jobs)}"
     if not path.exists():
         body = {"policies": [f"holdfast-{job}" for job in jobs], "no_default_policy": True, "no_parent": True}
-        answer = cluster.session().post(f"{cluster.url(min(there(cluster)))}/v1/auth/token/create", json=body, timeout=20)
+        answer = cluster.session().post(
+            f"{cluster.url(min(there(cluster)))}/v1/auth/token/create", json=body, timeout=20
+        )
         answer.raise_for_status()
         path.write_text(answer.json()["auth"]["client_token"])
     return "-e", f"holdfast_token_file={path}"
@@ -87,7 +92,10 @@ def test_missing_permissions_are_detected_before_any_change(cluster: LocalCluste
     pki = cluster.ca_cert.parent
     before = [path.read_bytes() for path in sorted(pki.iterdir()) if path.is_file()]
     token = given(cluster, "members", "snapshot")
-    for playbook, option in (("rotate_certificates", "holdfast_pki_valid_days=400"), ("upgrade", "holdfast_finish_upgrade=true")):
+    for playbook, option in (
+        ("rotate_certificates", "holdfast_pki_valid_days=400"),
+        ("upgrade", "holdfast_finish_upgrade=true"),
+    ):
         refused = cluster.play(playbook, *token, "-e", option, fails=True)
         assert "permission denied" in refused.output
         assert refused.changed == 0
@@ -121,6 +129,12 @@ def test_the_members_policy_allows_membership_changes(cluster: LocalCluster) -> 
 
 def test_the_restore_policy_allows_a_restore(cluster: LocalCluster) -> None:
     gone = ",".join({"n1", "n2", "n3", "n4", "n5"} - there(cluster))
-    options = (*given(cluster, "restore"), "-e", f"holdfast_snapshot_file={cluster.state}/a.snap", "-e", f"holdfast_remove={gone}")
+    options = (
+        *given(cluster, "restore"),
+        "-e",
+        f"holdfast_snapshot_file={cluster.state}/a.snap",
+        "-e",
+        f"holdfast_remove={gone}",
+    )
     cluster.play("restore", *options, nodes=5)
     cluster.play("restore", *options, "-e", "holdfast_force=true", nodes=5)

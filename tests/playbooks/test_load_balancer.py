@@ -32,7 +32,10 @@ ALL_UP = dict.fromkeys(HOSTS, "UP L7OK")
 
 
 class Balancer:
-    """A context manager for HAProxy with the manual's file, adapted to local addresses and paths. `changes` replaces more text."""
+    """A context manager for HAProxy with the manual's file, adapted to local addresses and paths.
+
+    `changes` replaces more text.
+    """
 
     def __init__(self, cluster: LocalCluster, place: pathlib.Path, changes: dict[str, str] | None = None) -> None:
         self.cluster, self.place, self.port = cluster, place, free_base()
@@ -67,13 +70,19 @@ class Balancer:
                 return {}
             admin.sendall(b"show stat\n")
             with admin.makefile() as table:
-                return {row["svname"]: f"{row['status']} {row['check_status']}" for row in csv.DictReader(table) if row["svname"] in HOSTS}
+                return {
+                    row["svname"]: f"{row['status']} {row['check_status']}"
+                    for row in csv.DictReader(table)
+                    if row["svname"] in HOSTS
+                }
 
     def connect(self) -> http.client.HTTPConnection:
         """Open a connection that verifies the cluster's certificate for the load balancer's name."""
         context = ssl.create_default_context(cafile=self.cluster.ca_cert)
         connection = http.client.HTTPConnection("127.0.0.1", self.port)
-        connection.sock = context.wrap_socket(socket.create_connection(("127.0.0.1", self.port), timeout=30), server_hostname=NAME)
+        connection.sock = context.wrap_socket(
+            socket.create_connection(("127.0.0.1", self.port), timeout=30), server_hostname=NAME
+        )
         return connection
 
     def request(self, method: str, path: str, body: object = None) -> tuple[int, t.Any]:
@@ -93,14 +102,18 @@ class Balancer:
         until(lambda: all(serves() for _host in HOSTS))
 
 
-def send(connection: http.client.HTTPConnection, method: str, path: str, body: object = None, token: str = "") -> tuple[int, t.Any]:
+def send(
+    connection: http.client.HTTPConnection, method: str, path: str, body: object = None, token: str = ""
+) -> tuple[int, t.Any]:
     connection.request(method, f"/v1/{path}", None if body is None else json.dumps(body), {"X-Vault-Token": token})
     response = connection.getresponse()
     return response.status, json.loads(response.read() or "{}")
 
 
 @pytest.fixture(scope="module", params=[PRODUCTS[0], *LIVE_GATE])
-def built(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterator[LocalCluster]:
+def built(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, archive: str
+) -> t.Iterator[LocalCluster]:
     with production(request.param, archive, tmp_path_factory.mktemp("balanced")) as cluster:
         set_variables(cluster, *blocks("load-balancer", "yaml", "Add its name to the certificates"))
         run_commands(cluster, "ansible-playbook -i production.yml holdfast.raft.build")
@@ -114,11 +127,14 @@ def test_a_server_with_a_wrong_certificate_is_not_used(built: LocalCluster, tmp_
     changes = {"name": {NAME: "other.example.com"}, "ca": {str(built.ca_cert): "other.pem"}}
     with Balancer(built, tmp_path, changes[fault]) as balancer:
         until(lambda: balancer.states() == dict.fromkeys(HOSTS, "DOWN L6RSP"))  # L6RSP is a failed TLS handshake.
-        with pytest.raises((ssl.SSLEOFError, ssl.SSLZeroReturnError, ConnectionError)):  # The TLS error depends on the Python release.
+        # The TLS error depends on the Python release.
+        with pytest.raises((ssl.SSLEOFError, ssl.SSLZeroReturnError, ConnectionError)):
             balancer.connect()
 
 
-def test_clients_are_served_after_the_leader_is_sealed_and_after_the_next_one_stops(built: LocalCluster, tmp_path: pathlib.Path) -> None:
+def test_clients_are_served_after_the_leader_is_sealed_and_after_the_next_one_stops(
+    built: LocalCluster, tmp_path: pathlib.Path
+) -> None:
     with Balancer(built, tmp_path) as balancer, contextlib.ExitStack() as stack:
         servers = {host: Api(built.url(f"n{host[-1]}"), balancer.token, built.ca_cert) for host in HOSTS}
         until(lambda: balancer.states() == ALL_UP)
@@ -126,7 +142,9 @@ def test_clients_are_served_after_the_leader_is_sealed_and_after_the_next_one_st
         balancer.wait_for_service("first")
 
         connections = [stack.enter_context(contextlib.closing(balancer.connect())) for _host in HOSTS]
-        (to_leader,) = [connection for connection in connections if send(connection, "GET", "sys/leader")[1].get("is_self")]
+        (to_leader,) = [
+            connection for connection in connections if send(connection, "GET", "sys/leader")[1].get("is_self")
+        ]
         sealed = built.leader()
         servers[sealed].request("PUT", "sys/seal").raise_for_status()
         until(lambda: balancer.states() == {**ALL_UP, sealed: "DOWN L7STS"})  # L7STS is an unexpected HTTP status.
@@ -141,6 +159,7 @@ def test_clients_are_served_after_the_leader_is_sealed_and_after_the_next_one_st
 
         stopped = built.leader()
         built.stop(stopped)
-        assert [balancer.request("GET", "sys/seal-status")[0] for _host in HOSTS] == [200] * 3  # It does not wait for the check.
+        # It does not wait for the check.
+        assert [balancer.request("GET", "sys/seal-status")[0] for _host in HOSTS] == [200] * 3
         until(lambda: balancer.states() == {**ALL_UP, stopped: "DOWN L4CON"})  # L4CON is a refused connection.
         balancer.wait_for_service("after the stop")

@@ -27,7 +27,9 @@ def described(place: pathlib.Path, archive: str) -> LocalCluster:
         "holdfast_log_level": "debug",
     }
     cluster.inventory = place / "hosts.json"
-    cluster.inventory.write_text(json.dumps({"holdfast": {"vars": variables, "hosts": dict.fromkeys(("n1", "n2", "n3"))}}))
+    cluster.inventory.write_text(
+        json.dumps({"holdfast": {"vars": variables, "hosts": dict.fromkeys(("n1", "n2", "n3"))}})
+    )
     return cluster
 
 
@@ -44,7 +46,10 @@ def test_two_clusters_run_at_once(tmp_path: pathlib.Path, archive: str, monkeypa
 
         denied = one.play("snapshot", "-e", f"holdfast_token_file={other.shares_file}", fails=True).output
         assert denied.count("permission denied") == 1
-        assert f"the token in {other.shares_file}. The playbook snapshot needs a valid token with the policy holdfast-snapshot" in denied
+        assert (
+            f"the token in {other.shares_file}. The playbook snapshot needs a valid token with the policy "
+            "holdfast-snapshot" in denied
+        )
 
         predicted = one.play("build", "--check", "--diff", "-e", "holdfast_node_log_level=debug").output
         assert '+log_level = "debug"' in " ".join(predicted.split())

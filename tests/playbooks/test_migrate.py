@@ -27,13 +27,18 @@ ONE_KEY = {"holdfast_secret_shares": 1, "holdfast_secret_threshold": 1}
 
 
 def program(product: str) -> str:
-    """Return a product's binary, or "" for holdfast. `live` is that of BAO_BIN, and VAULT_BIN may name a Vault beside an OpenBao."""
+    """Return a product's binary, or "" for holdfast.
+
+    `live` is that of BAO_BIN, and VAULT_BIN may name a Vault beside an OpenBao.
+    """
     given = os.environ.get("BAO_BIN", "")
     if product == "holdfast":
         return ""
     if given and product in ("live", pathlib.Path(given).name):
         return given
-    return (product == "vault" and (os.environ.get("VAULT_BIN") or live_server.vault())) or pytest.skip(f"BAO_BIN names no {product}")
+    return (product == "vault" and (os.environ.get("VAULT_BIN") or live_server.vault())) or pytest.skip(
+        f"BAO_BIN names no {product}"
+    )
 
 
 @pytest.fixture
@@ -119,7 +124,11 @@ def test_the_traps_of_vault_to_openbao_are_refused(clusters: Clusters, tmp_path:
     pair = clusters("vault", "bao", holdfast_node_settings={"plugin_directory": str(tmp_path / "plugins")})
     pair.build()
     pair.old.call("POST", "sys/plugins/catalog/secret/own-plugin", command="own", sha256="0" * 64)
-    pair.old.call("POST", "sys/policies/acl/listener", policy='path "a" {\ncapabilities = ["read"]\nsubscribe_event_types = ["*"]\n}')
+    pair.old.call(
+        "POST",
+        "sys/policies/acl/listener",
+        policy='path "a" {\ncapabilities = ["read"]\nsubscribe_event_types = ["*"]\n}',
+    )
     pair.old.call("POST", "sys/mounts/consul", type="consul")
     said = pair.run(*CHECK, fails=True)
     assert [name for name in ("own-plugin", "listener", "holdfast_leave_behind=") if name not in said] == []
@@ -137,7 +146,9 @@ def findings(said: str) -> set[str]:
 @pytest.mark.live
 @pytest.mark.gate
 @needs_bwrap
-def test_a_used_vault_moves_only_with_consent(clusters: Clusters, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+def test_a_used_vault_moves_only_with_consent(
+    clusters: Clusters, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
+) -> None:
     if programs() is None:
         pytest.skip(Postgres.missing)
     pair = clusters("vault", "bao", **ONE_KEY)
@@ -148,15 +159,21 @@ def test_a_used_vault_moves_only_with_consent(clusters: Clusters, monkeypatch: p
             connection.execute("CREATE ROLE weekly LOGIN; CREATE ROLE daily LOGIN")
         used_vault.fill(write)
         used_vault.add_what_openbao_lacks(write, url)
-        address = f"host=127.0.0.1 sslmode=require port={postgres.port} user=holdfast password={PASSWORD} dbname=postgres"
-        write("database/config/real", plugin_name="postgresql-database-plugin", connection_url=address, allowed_roles="*")
+        address = (
+            f"host=127.0.0.1 sslmode=require port={postgres.port} user=holdfast password={PASSWORD} dbname=postgres"
+        )
+        write(
+            "database/config/real", plugin_name="postgresql-database-plugin", connection_url=address, allowed_roles="*"
+        )
         write("database/static-roles/weekly", db_name="real", username="weekly", rotation_schedule="0 3 * * SAT")
         write("database/static-roles/daily", db_name="real", username="daily", rotation_period="24h")
         schedule = {"database/static-roles/weekly:rotation_schedule"}
         others = used_vault.DECLARED | used_vault.ONLY_IN_A_COPY | {used_vault.NEEDS_A_DATABASE}
 
         with monkeypatch.context() as limited:  # A host that allows no sandbox.
-            (tmp_path / "bwrap").write_text("#!/bin/sh\necho 'bwrap: No permissions to create new namespace' >&2; exit 1\n")
+            (tmp_path / "bwrap").write_text(
+                "#!/bin/sh\necho 'bwrap: No permissions to create new namespace' >&2; exit 1\n"
+            )
             (tmp_path / "bwrap").chmod(0o755)
             limited.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
             said = pair.run(*CHECK, fails=True)
@@ -170,12 +187,17 @@ def test_a_used_vault_moves_only_with_consent(clusters: Clusters, monkeypatch: p
 
         pair.old.call("DELETE", "database/static-roles/weekly")
         job = {"policies": ["holdfast-snapshot"], "no_default_policy": True}
-        write("sys/policies/acl/holdfast-snapshot", policy='path "sys/storage/raft/snapshot" { capabilities = ["read"] }')
+        write(
+            "sys/policies/acl/holdfast-snapshot", policy='path "sys/storage/raft/snapshot" { capabilities = ["read"] }'
+        )
         accessors = [
-            write("auth/token/create-orphan", **job, display_name=f"snapshot-{host}")["auth"]["accessor"] for host in ("old1", "b")
+            write("auth/token/create-orphan", **job, display_name=f"snapshot-{host}")["auth"]["accessor"]
+            for host in ("old1", "b")
         ]
         pair.run(*MOVE, *accepted)
-        assert [accessor in pair.new.call("LIST", "auth/token/accessors")["data"]["keys"] for accessor in accessors] == [False, True]
+        assert [
+            accessor in pair.new.call("LIST", "auth/token/accessors")["data"]["keys"] for accessor in accessors
+        ] == [False, True]
         pair.new.call("POST", "database/rotate-role/daily")
         assert "has changed the passwords of database/static-roles/daily, so" in pair.run(*BACK)
         write("database/rotate-role/daily")
@@ -247,7 +269,9 @@ def test_holdfast_0_2_moves(clusters: Clusters, release_0_2: str, new: str) -> N
     pair.build()
     assert pair.old.call("GET", "sys/health")["version"] == "0.2.0"
     pair.old.call("POST", "auth/userpass/login/ann", password=VALUE)
-    pair.old.call("POST", "sys/policies/acl/own", policy='path "app/data/{{identity.entity.id}}" { capabilities = ["read"] }')
+    pair.old.call(
+        "POST", "sys/policies/acl/own", policy='path "app/data/{{identity.entity.id}}" { capabilities = ["read"] }'
+    )
     assert "Remove them from these policies until after the move: own" in pair.run(*MOVE, fails=True)
     pair.old.call("DELETE", "sys/policies/acl/own")
     assert "equal in both clusters" in pair.run(*MOVE)

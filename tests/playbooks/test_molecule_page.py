@@ -25,13 +25,19 @@ def test_the_documented_scenario_passes(tmp_path: pathlib.Path) -> None:
         path.write_text(block)
     programs = pathlib.Path(sys.executable).parent
     environment = {
-        **{name: value for name, value in os.environ.items() if not name.startswith(("ANSIBLE_", "MOLECULE_", "BAO_", "VAULT_"))},
+        **{
+            name: value
+            for name, value in os.environ.items()
+            if not name.startswith(("ANSIBLE_", "MOLECULE_", "BAO_", "VAULT_"))
+        },
         "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}",
         "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
         "ANSIBLE_HOME": str(home),
         "ANSIBLE_NOCOLOR": "1",
     }
-    done = subprocess.run([programs / "molecule", "test"], cwd=role, env=environment, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [programs / "molecule", "test"], cwd=role, env=environment, capture_output=True, text=True, check=False
+    )
     output = done.stdout + done.stderr
     assert done.returncode == 0, done.stdout[-8000:] + done.stderr[-2000:]
     assert "All assertions passed" in output

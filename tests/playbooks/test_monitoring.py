@@ -27,7 +27,9 @@ from tools.local_cluster import ROOT, LocalCluster
 
 pytestmark = [
     pytest.mark.gate,
-    pytest.mark.skipif(not shutil.which("prometheus"), reason="prometheus is missing; it comes with Debian's package prometheus"),
+    pytest.mark.skipif(
+        not shutil.which("prometheus"), reason="prometheus is missing; it comes with Debian's package prometheus"
+    ),
 ]
 HOSTS = ("n1", "n2", "n3")
 FROM_NODE_EXPORTER = "Age of the newest stored snapshot"  # A local cluster has no snapshot job.
@@ -81,7 +83,10 @@ class Prometheus:
 
 @contextlib.contextmanager
 def scraping(cluster: LocalCluster, place: pathlib.Path, token: str) -> t.Iterator[Prometheus]:
-    """Run Prometheus with the manual's example, changing only the targets and intervals. Without a token, omit `authorization`."""
+    """Run Prometheus with the manual's example, changing only the targets and intervals.
+
+    Without a token, omit `authorization`.
+    """
     (example,) = re.findall(r"```yaml\n(rule_files:.*?)```", (ROOT / "docs" / "monitoring.md").read_text(), re.DOTALL)
     configuration = {**yaml.safe_load(example), "global": {"evaluation_interval": "2s"}}
     with socket.create_server(("127.0.0.1", 0)) as free:
@@ -96,7 +101,12 @@ def scraping(cluster: LocalCluster, place: pathlib.Path, token: str) -> t.Iterat
     (place / "prometheus.yml").write_text(yaml.safe_dump(configuration))
     shutil.copy(cluster.ca_cert, place)
     shutil.copy(ROOT / "monitoring" / "alerts.yml", place)
-    command = ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={address}"]
+    command = [
+        "prometheus",
+        "--config.file=prometheus.yml",
+        "--storage.tsdb.path=data",
+        f"--web.listen-address={address}",
+    ]
     with (place / "log").open("wb") as log, subprocess.Popen(command, cwd=place, stdout=log, stderr=log) as process:
         try:
             eventually(prometheus.is_ready, True)
@@ -111,7 +121,9 @@ def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     place, live = tmp_path_factory.mktemp("monitored"), request.param == "live"
     if live and not os.environ.get("BAO_BIN"):
         pytest.skip("BAO_BIN names no OpenBao or Vault")
-    found = LocalCluster(place / "state", str(release(os.environ["BAO_BIN"], place)) if live else request.getfixturevalue("archive"))
+    found = LocalCluster(
+        place / "state", str(release(os.environ["BAO_BIN"], place)) if live else request.getfixturevalue("archive")
+    )
     found.variables = {"holdfast_audit": [{"type": "file", "options": {"file_path": f"{place}/audit/requests.log"}}]}
     found.variables["holdfast_node_storage_settings"] = {"performance_multiplier": 2}
     yield found
@@ -131,7 +143,11 @@ def post(cluster: LocalCluster, path: str, **body: t.Any) -> requests.Response:
 
 def leaders(cluster: LocalCluster) -> list[str]:
     """Return the servers that say that they are the leader."""
-    return [host for host in HOSTS if cluster.session().get(f"{cluster.url(host)}/v1/sys/health", timeout=20).status_code == 200]
+    return [
+        host
+        for host in HOSTS
+        if cluster.session().get(f"{cluster.url(host)}/v1/sys/health", timeout=20).status_code == 200
+    ]
 
 
 def use(cluster: LocalCluster) -> None:
@@ -140,11 +156,15 @@ def use(cluster: LocalCluster) -> None:
         post(cluster, "sys/auth/userpass", type="userpass")
     post(cluster, "auth/userpass/users/ann", password="a test password")
     post(cluster, "auth/userpass/login/ann", password="a test password")
-    cluster.session().get(f"{cluster.url(cluster.leader())}/v1/sys/storage/raft/snapshot", timeout=60).raise_for_status()
+    cluster.session().get(
+        f"{cluster.url(cluster.leader())}/v1/sys/storage/raft/snapshot", timeout=60
+    ).raise_for_status()
 
 
 def check_dashboard(prometheus: Prometheus, is_holdfast: bool, empty: t.Collection[str] = ()) -> None:
-    """Check that each query and each series in it has data, unless it is marked as holdfast's or its panel is in `empty`."""
+    """Check that each query and each series in it has data, unless it is marked as holdfast's or its panel is in
+    `empty`.
+    """
     variable = re.fullmatch(r"label_values\((.+), job\)", DASHBOARD["templating"]["list"][1]["query"])
     assert variable
     (job,) = {labels["job"] for labels in prometheus.query(variable[1])}
@@ -164,7 +184,12 @@ def check_healthy(cluster: LocalCluster, prometheus: Prometheus, scraped: int) -
     eventually(lambda: len(prometheus.query("up")), 3)
     eventually(lambda: prometheus.servers("vault_core_active == 1") == leaders(cluster) != [], True)
     eventually(lambda: len(prometheus.query("up == 1")), scraped)
-    eventually(lambda: len(prometheus.query("vault_autopilot_failure_tolerance == 1 and on (instance) vault_core_active == 1")), 1)
+    eventually(
+        lambda: len(
+            prometheus.query("vault_autopilot_failure_tolerance == 1 and on (instance) vault_core_active == 1")
+        ),
+        1,
+    )
     prometheus.await_rules()
     eventually(prometheus.alerts, set())
     assert len(prometheus.query("vault_core_active == 1")) == 1
@@ -195,18 +220,25 @@ def check_failures(cluster: LocalCluster, prometheus: Prometheus, scraped: int, 
 def test_scraping_with_a_token(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     cluster.play("build")
     cluster.play("policies")
-    anonymous = cluster.session().get(f"{cluster.url(cluster.leader())}/v1/sys/metrics", headers={"X-Vault-Token": None}, timeout=20)
+    anonymous = cluster.session().get(
+        f"{cluster.url(cluster.leader())}/v1/sys/metrics", headers={"X-Vault-Token": None}, timeout=20
+    )
     assert anonymous.status_code == 403
-    token = post(cluster, "auth/token/create-orphan", policies=["holdfast-metrics"], period="768h").json()["auth"]["client_token"]
+    token = post(cluster, "auth/token/create-orphan", policies=["holdfast-metrics"], period="768h").json()["auth"][
+        "client_token"
+    ]
     is_holdfast, scraped = product(cluster) == "holdfast", 1 if product(cluster) == "vault" else 3
     use(cluster)
     with scraping(cluster, tmp_path, token) as prometheus:
         check_healthy(cluster, prometheus, scraped)
-        check_dashboard(prometheus, is_holdfast, empty=["Tokens"])  # The first count can take ten minutes; see the next test.
+        # The first count can take ten minutes; see the next test.
+        check_dashboard(prometheus, is_holdfast, empty=["Tokens"])
         check_failures(cluster, prometheus, scraped, "HoldfastServerDown")
 
 
-def test_scraping_without_a_token_and_with_a_custom_telemetry_block(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+def test_scraping_without_a_token_and_with_a_custom_telemetry_block(
+    cluster: LocalCluster, tmp_path: pathlib.Path
+) -> None:
     cluster.variables["holdfast_node_listener_settings"] = {"telemetry": {"unauthenticated_metrics_access": True}}
     cluster.variables["holdfast_node_settings"] = {"telemetry": {"disable_hostname": True, "usage_gauge_period": "5s"}}
     cluster.play("build")

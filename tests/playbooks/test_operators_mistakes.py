@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of operator mistakes. Each must produce a short error and change nothing. The tests depend on each other and run in order."""
+"""Tests of operator mistakes.
+
+Each must produce a short error and change nothing. The tests depend on each other and run in order.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,9 @@ def stored(cluster: LocalCluster) -> str:
 
 
 @pytest.mark.parametrize("check", [("--check",), ()], ids=["check", "run"])
-def test_restore_with_shares_that_do_not_open_the_snapshot(cluster: LocalCluster, tmp_path: pathlib.Path, check: tuple[str, ...]) -> None:
+def test_restore_with_shares_that_do_not_open_the_snapshot(
+    cluster: LocalCluster, tmp_path: pathlib.Path, check: tuple[str, ...]
+) -> None:
     """A likely mistake is to pass this cluster's key file with another cluster's snapshot."""
     snapshot = tmp_path / "other.snap"
     snapshot.write_bytes(packed(Seal.make(5, 3).state("holdfast"), "another"))
@@ -81,7 +86,9 @@ def test_build_with_a_certificate_that_is_not_valid_yet(cluster: LocalCluster) -
     """It must never overwrite a valid certificate, regardless of who issued it."""
     pki, there = cluster.ca_cert.parent, cluster.state / "cluster" / "etc" / "n2" / "tls.pem"
     good = (pki / "n2.pem").read_bytes()
-    place = certificate.CertificatePaths(str(pki / "n2.pem"), str(pki / "n2.key"), str(cluster.ca_cert), str(pki / "ca.key"))
+    place = certificate.CertificatePaths(
+        str(pki / "n2.pem"), str(pki / "n2.key"), str(cluster.ca_cert), str(pki / "ca.key")
+    )
     ahead = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=2)
     certificate.issue(place, certificate.CertificateSpec("server", "n2", ("IP:127.0.0.1",), 365, 30), ahead)
     text = said(cluster, "build", "-e", "holdfast_pki=false")
@@ -92,17 +99,27 @@ def test_build_with_a_certificate_that_is_not_valid_yet(cluster: LocalCluster) -
 
 def test_certificate_rotation_is_refused_without_the_ca(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     text = said(cluster, "rotate_certificates", "-e", f"holdfast_pki_dir={tmp_path}/none")
-    assert f"{tmp_path}/none/ca.pem is not on this controller, so there is nothing to rotate. Nothing was changed." in text
+    assert (
+        f"{tmp_path}/none/ca.pem is not on this controller, so there is nothing to rotate. Nothing was changed." in text
+    )
     assert not (tmp_path / "none").exists()
 
 
 def test_build_replaces_expired_certificates_without_a_restart(cluster: LocalCluster) -> None:
     """All certificates have expired, so the servers' API is unusable until they are replaced."""
-    pki, etc, before = cluster.ca_cert.parent, cluster.state / "cluster" / "etc", [cluster.pid(name) for name in ("n1", "n2", "n3")]
+    pki, etc, before = (
+        cluster.ca_cert.parent,
+        cluster.state / "cluster" / "etc",
+        [cluster.pid(name) for name in ("n1", "n2", "n3")],
+    )
     long_ago = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=40)
     for name in ("n1", "n2", "n3"):
-        place = certificate.CertificatePaths(str(pki / f"{name}.pem"), str(pki / f"{name}.key"), str(cluster.ca_cert), str(pki / "ca.key"))
-        certificate.issue(place, certificate.CertificateSpec("server", name, ("IP:127.0.0.1", "DNS:localhost"), 30, 10), long_ago)
+        place = certificate.CertificatePaths(
+            str(pki / f"{name}.pem"), str(pki / f"{name}.key"), str(cluster.ca_cert), str(pki / "ca.key")
+        )
+        certificate.issue(
+            place, certificate.CertificateSpec("server", name, ("IP:127.0.0.1", "DNS:localhost"), 30, 10), long_ago
+        )
         (etc / name / "tls.pem").write_bytes((pki / f"{name}.pem").read_bytes())
         os.kill(cluster.pid(name), signal.SIGHUP)
     time.sleep(1)
@@ -133,14 +150,21 @@ def test_status_reports_an_unreadable_membership(cluster: LocalCluster, tmp_path
 
 
 def test_shrink_of_a_host_that_cannot_be_reached(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """The server is removed from the cluster, and its remaining files are reported. A failed wipe on a reachable host is an error."""
+    """The server is removed from the cluster, and its remaining files are reported.
+
+    A failed wipe on a reachable host is an error.
+    """
     if shutil.which("ssh") is None:
         cluster.play("shrink", "-e", "holdfast_remove=n3")  # The next tests expect two servers.
         pytest.skip("ssh is not installed")
     dead = tmp_path / "dead.yml"
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        unreachable = {"ansible_connection": "ssh", "ansible_host": "127.0.0.1", "ansible_port": closed.getsockname()[1]}
+        unreachable = {
+            "ansible_connection": "ssh",
+            "ansible_host": "127.0.0.1",
+            "ansible_port": closed.getsockname()[1],
+        }
     dead.write_text(json.dumps({"all": {"hosts": {"n3": unreachable}}}))
     option = ("-i", str(dead), "-e", "holdfast_remove=n3")
     told = " ".join(cluster.play("shrink", *option).output.split())

@@ -83,7 +83,9 @@ def test_build_creates_a_cluster_on_postgresql(cluster: LocalCluster) -> None:
 
 def test_data_is_not_moved_to_another_storage(cluster: LocalCluster) -> None:
     refused = cluster.play("build", "-e", "holdfast_storage=raft", fails=True)
-    assert "has its data in the table openbao_kv_store of postgresql, and the inventory says raft" in text_of(refused.output)
+    assert "has its data in the table openbao_kv_store of postgresql, and the inventory says raft" in text_of(
+        refused.output
+    )
     assert refused.changed == 0
 
 
@@ -106,7 +108,9 @@ def test_new_servers_read_the_existing_data(cluster: LocalCluster) -> None:
 
 def test_restore_brings_back_the_saved_state(cluster: LocalCluster) -> None:
     store(cluster, "after")
-    restored = cluster.play("restore", "-e", f"holdfast_snapshot_file={cluster.state / 'saved' / 'a.dump'}", "-vvv", nodes=5)
+    restored = cluster.play(
+        "restore", "-e", f"holdfast_snapshot_file={cluster.state / 'saved' / 'a.dump'}", "-vvv", nodes=5
+    )
     assert_no_secret(cluster, restored.output)
     assert [fetch(cluster, server) for server in ("n1", "n3", "n5")] == ["before"] * 3
     (backup,) = (cluster.state / "cluster-snapshots").iterdir()

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of "Rebuild a lost cluster" in docs/backup-and-restore.md, from a file. test_stored_snapshots.py rebuilds from a target."""
+"""Tests of "Rebuild a lost cluster" in docs/backup-and-restore.md, from a file.
+
+test_stored_snapshots.py rebuilds from a target.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,9 @@ pytestmark = pytest.mark.gate
 
 
 @pytest.mark.parametrize("program", PRODUCTS)
-def test_the_documented_commands_bring_back_the_data_and_the_keys(program: str, archive: str, tmp_path: pathlib.Path) -> None:
+def test_the_documented_commands_bring_back_the_data_and_the_keys(
+    program: str, archive: str, tmp_path: pathlib.Path
+) -> None:
     build, from_file, from_target, finish = blocks("backup-and-restore", "console", "Rebuild a lost cluster")
     assert from_target == from_file.replace("holdfast_snapshot_file=last.snap", "holdfast_restore_from=latest")
     home, backup = tmp_path / ".holdfast" / "production", tmp_path / "backup"
@@ -32,7 +37,13 @@ def test_the_documented_commands_bring_back_the_data_and_the_keys(program: str, 
         cluster_id = client.request("GET", "sys/health?standbyok=true").json()["cluster_id"]
         (tmp_path / "token").write_text(client.token)
         set_variables(cluster, f"holdfast_token_file: {tmp_path / 'token'}")
-        cluster.play("decommission", "-e", "holdfast_confirm=production", "-e", f"holdfast_snapshot_file={tmp_path / 'last.snap'}")
+        cluster.play(
+            "decommission",
+            "-e",
+            "holdfast_confirm=production",
+            "-e",
+            f"holdfast_snapshot_file={tmp_path / 'last.snap'}",
+        )
 
         shutil.copytree(backup, home, dirs_exist_ok=True)
         run_commands(cluster, build)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the playbook recover_quorum on holdfast servers. tests/live/test_quorum_loss.py has those for OpenBao and Vault."""
+"""Tests of the playbook recover_quorum on holdfast servers.
+
+tests/live/test_quorum_loss.py has those for OpenBao and Vault.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +60,9 @@ def test_a_wiped_server_and_a_bare_host_join_the_survivor(built_cluster: LocalCl
 @pytest.mark.parametrize(
     "steps",
     [
-        pytest.param([quorum_loss.RECOVERED], id="once", marks=pytest.mark.promise("a lost quorum keeps the longest log")),
+        pytest.param(
+            [quorum_loss.RECOVERED], id="once", marks=pytest.mark.promise("a lost quorum keeps the longest log")
+        ),
         pytest.param(quorum_loss.STEPS, id="at_each_step", marks=pytest.mark.gate),
     ],
 )

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The playbook recover_secrets with real servers and the real sandbox. The rules are tested in tests/servers/test_items_server.py."""
+"""The playbook recover_secrets with real servers and the real sandbox.
+
+The rules are tested in tests/servers/test_items_server.py.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +47,9 @@ def test_lost_items_come_back_and_later_changes_stay(program: str, tmp_path: pat
         assert "missing: team/two/kept (would be recovered)" in looked
         assert "team/two/" not in server.request("GET", "sys/mounts").json()["data"]
 
-        output = RecoverSecrets(server, tmp_path, "-vvvv", holdfast_items="one/a, team/two/, sys/policies/acl/deploy", **given).finish()
+        output = RecoverSecrets(
+            server, tmp_path, "-vvvv", holdfast_items="one/a, team/two/, sys/policies/acl/deploy", **given
+        ).finish()
         assert f"one/a from {first}" in output
         assert f"team/two/ from {second}" in output
         assert server.request("GET", "one/a").json()["data"] == {"v": VALUE}
@@ -70,9 +75,13 @@ def test_the_search_passes_a_rekey_and_a_damaged_snapshot(program: str, tmp_path
         server.play("snapshot", **given)
         newest = max((tmp_path / "saved").glob("*.snap"))
         newest.write_bytes(newest.read_bytes()[:-200])
-        assert "holdfast_restore_shares_file" in RecoverSecrets(server, tmp_path, holdfast_items="one/a", **given).finish(fails=True)
+        assert "holdfast_restore_shares_file" in RecoverSecrets(
+            server, tmp_path, holdfast_items="one/a", **given
+        ).finish(fails=True)
         given["holdfast_restore_shares_file"] = tmp_path / "old.json"
-        assert f"{newest.name} was skipped" in RecoverSecrets(server, tmp_path, holdfast_items="one/a", **given).finish()
+        assert (
+            f"{newest.name} was skipped" in RecoverSecrets(server, tmp_path, holdfast_items="one/a", **given).finish()
+        )
         assert server.request("GET", "one/a").ok
         assert "changed=0" in RecoverSecrets(server, tmp_path, holdfast_items="one/a", **given).finish()
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of a rekey after a key holder leaves, and of migration to auto-unseal and back. The tests depend on each other."""
+"""Tests of a rekey after a key holder leaves, and of migration to auto-unseal and back.
+
+The tests depend on each other.
+"""
 
 from __future__ import annotations
 
@@ -36,10 +39,16 @@ def test_rekey_replaces_the_unseal_keys(cluster: LocalCluster) -> None:
     assert cluster.play("rekey", "--check").changed > 0
     assert json.loads(cluster.shares_file.read_text()) == old
     pids = [cluster.pid(name) for name in NAMES]
-    recap = cluster.play("rekey", "-vvv", "--diff", "-e", "holdfast_secret_shares=3", "-e", "holdfast_secret_threshold=2")
+    recap = cluster.play(
+        "rekey", "-vvv", "--diff", "-e", "holdfast_secret_shares=3", "-e", "holdfast_secret_threshold=2"
+    )
     new = json.loads(cluster.shares_file.read_text())
     assert (len(new["keys_base64"]), new["root_token"]) == (3, old["root_token"])
-    assert not [share for share in [*old["keys_base64"], *new["keys_base64"], *old["keys"], *new["keys"]] if share in recap.output]
+    assert not [
+        share
+        for share in [*old["keys_base64"], *new["keys_base64"], *old["keys"], *new["keys"]]
+        if share in recap.output
+    ]
     assert pids == [cluster.pid(name) for name in NAMES]
     assert cluster.get("sys/key-status")["data"]["term"] > 1
     assert cluster.play("rolling_restart").changed > 0, "with the new shares"

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of mistakes with the static seal key and of interrupted rotations. test_sequences.py covers complete rotations."""
+"""Tests of mistakes with the static seal key and of interrupted rotations.
+
+test_sequences.py covers complete rotations.
+"""
 
 from __future__ import annotations
 
@@ -76,7 +79,13 @@ def test_an_interrupted_rotation_resumes_with_the_same_key(cluster: LocalCluster
 def test_a_rollback_during_a_rotation_leaves_the_server_unsealed(cluster: LocalCluster, key: pathlib.Path) -> None:
     """The server starts and adopts the new key, but the controller cannot connect to it."""
     mutual = {"tls_require_and_verify_client_cert": True, "tls_client_ca_file": str(cluster.ca_cert)}
-    cluster.play("rekey", *ROTATE, "-e", json.dumps({"holdfast_node_listener_settings": mutual, "holdfast_wait_timeout": 20}), fails=True)
+    cluster.play(
+        "rekey",
+        *ROTATE,
+        "-e",
+        json.dumps({"holdfast_node_listener_settings": mutual, "holdfast_wait_timeout": 20}),
+        fails=True,
+    )
     assert not cluster.get("sys/seal-status")["sealed"]
     assert "seal key: proven" in cluster.play("build").output
 

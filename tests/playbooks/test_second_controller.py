@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a build is refused before any change if the controller lacks the keys or the CA, or could not finish it."""
+"""Tests that a build is refused before any change if the controller lacks the keys or the CA, or could not finish
+it.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +29,11 @@ def state(cluster: LocalCluster) -> dict[str, t.Any]:
     files = [path for place in ("etc", "opt", "pki") for path in (base / place).rglob("*") if path.is_file()]
     return {
         "pids": {name: cluster.pid(name) for name in NAMES},
-        "files": {str(path): hashlib.sha256(path.read_bytes()).hexdigest() for path in files if "__pycache__" not in path.parts},
+        "files": {
+            str(path): hashlib.sha256(path.read_bytes()).hexdigest()
+            for path in files
+            if "__pycache__" not in path.parts
+        },
         "sealed": sealed(cluster),
     }
 
@@ -36,7 +42,9 @@ def sealed(cluster: LocalCluster) -> dict[str, bool]:
     """Return whether each server is sealed, without using a token or the controller's CA."""
     found = {}
     for name in NAMES:
-        answer = requests.get(f"{cluster.url(name)}/v1/sys/seal-status", verify=str(cluster.state / "ca.pem"), timeout=20)
+        answer = requests.get(
+            f"{cluster.url(name)}/v1/sys/seal-status", verify=str(cluster.state / "ca.pem"), timeout=20
+        )
         found[name] = bool(answer.json()["sealed"])
     return found
 
@@ -95,12 +103,18 @@ def test_the_credentials_that_awx_injects_are_sufficient(
     assert "servers are initialised, but" in cluster.play("status", fails=True).output
     monkeypatch.setenv("VAULT_TOKEN", token)
     monkeypatch.setenv("VAULT_CACERT", str(cluster.state / "ca.pem"))
-    for playbook, *options in (["status"], ["snapshot", "-e", f"holdfast_snapshot_file={cluster.state}/a.snap"], ["shrink"]):
+    for playbook, *options in (
+        ["status"],
+        ["snapshot", "-e", f"holdfast_snapshot_file={cluster.state}/a.snap"],
+        ["shrink"],
+    ):
         output = cluster.play(playbook, *options).output
         assert token not in output
         assert playbook == "snapshot" or "follower" in output
     monkeypatch.setenv("VAULT_TOKEN", "s.of-another-cluster")
-    assert "the token of the environment variable VAULT_TOKEN" in " ".join(cluster.play("status", fails=True).output.split())
+    assert "the token of the environment variable VAULT_TOKEN" in " ".join(
+        cluster.play("status", fails=True).output.split()
+    )
 
 
 def test_the_token_can_be_stored_apart_from_the_unseal_keys(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
@@ -118,14 +132,21 @@ def test_the_token_can_be_stored_apart_from_the_unseal_keys(cluster: LocalCluste
         output = cluster.play("status", *apart, "-e", place, "-vvv").output
         assert "follower" in output
         assert kept["root_token"] not in output
-    assert cluster.play("build", *apart, "-e", f"holdfast_token_file={alone}", "-e", "holdfast_node_tls_min_version=tls12").changed > 0
+    assert (
+        cluster.play(
+            "build", *apart, "-e", f"holdfast_token_file={alone}", "-e", "holdfast_node_tls_min_version=tls12"
+        ).changed
+        > 0
+    )
 
 
 def test_duplicate_node_ids_are_refused(cluster: LocalCluster) -> None:
     assert "n1 (holdfast_node_id same) and n2 (holdfast_node_id same)" in said(cluster, "-e", "holdfast_node_id=same")
 
 
-def test_unseal_needs_only_the_unseal_keys(cluster: LocalCluster, without: t.Callable[[str], None], tmp_path: pathlib.Path) -> None:
+def test_unseal_needs_only_the_unseal_keys(
+    cluster: LocalCluster, without: t.Callable[[str], None], tmp_path: pathlib.Path
+) -> None:
     """It needs no token and runs no task on the hosts."""
     shares = tmp_path / "shares"
     shares.write_text("\n".join(json.loads(cluster.shares_file.read_text())["keys"]))
@@ -136,15 +157,24 @@ def test_unseal_needs_only_the_unseal_keys(cluster: LocalCluster, without: t.Cal
     nowhere = {"ansible_connection": "ssh", "ansible_ssh_executable": "/bin/false"}
     dead.write_text(json.dumps({"all": {"hosts": {name: nowhere for name in NAMES}}}))
     unseal = ("unseal", "-i", str(dead), "-e", f"holdfast_shares_file={shares}")
-    assert [cluster.play(*unseal, "--check").changed, cluster.play(*unseal).changed, cluster.play(*unseal).changed] == [1, 1, 0]
+    assert [cluster.play(*unseal, "--check").changed, cluster.play(*unseal).changed, cluster.play(*unseal).changed] == [
+        1,
+        1,
+        0,
+    ]
     assert sealed(cluster) == dict.fromkeys(NAMES, False)
 
 
 def test_leave_sealed_restarts_only_one_server(cluster: LocalCluster) -> None:
-    """The second server times out waiting for the first to be unsealed. The next run unseals it and restarts the rest."""
+    """The second server times out waiting for the first to be unsealed.
+
+    The next run unseals it and restarts the rest.
+    """
     before, leader = state(cluster)["pids"], cluster.leader()
     first, second = (name for name in NAMES if name != leader)  # The leader restarts last.
-    recap = cluster.play("build", *CHANGE, "-e", "holdfast_leave_sealed=true", "-e", "holdfast_wait_timeout=3", fails=True)
+    recap = cluster.play(
+        "build", *CHANGE, "-e", "holdfast_leave_sealed=true", "-e", "holdfast_wait_timeout=3", fails=True
+    )
     assert f"{second} is not restarted" in " ".join(recap.output.split())
     now = state(cluster)
     assert now["sealed"] == {name: name == first for name in NAMES}

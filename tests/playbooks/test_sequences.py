@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Seeded sequences of snapshot, restore, rekey, seal migration, restart, grow and shrink, on holdfast and on the server of BAO_BIN.
+"""Seeded sequences of snapshot, restore, rekey, seal migration, restart, grow and shrink, on holdfast and on the server
+of BAO_BIN.
 
 CI runs one seed, `make gates` eight for each product, and `make nightly` new ones. A failure prints the steps.
 HOLDFAST_SEQUENCES="7 4711" selects other seeds.
@@ -22,7 +23,8 @@ from tools.live_server import release
 
 CANDIDATES, SEED_COUNT = range(30), 8
 SEALS = {"holdfast": ["static"], "live": ["transit"] if IS_VAULT else ["static", "transit"]}
-IN_CI = ("holdfast", 12)  # It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
+# It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
+IN_CI = ("holdfast", 12)
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +37,9 @@ def product(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         archive = release(LIVE, home)
         stack.callback(archive.unlink)
         static = {} if IS_VAULT else {"static": {}}
-        yield Product(LIVE, str(archive), {**static, "transit": stack.enter_context(transit_seal(LIVE, home))}, is_holdfast=False)
+        yield Product(
+            LIVE, str(archive), {**static, "transit": stack.enter_context(transit_seal(LIVE, home))}, is_holdfast=False
+        )
 
 
 def seeds(product: str) -> list[int]:
@@ -46,7 +50,10 @@ def seeds(product: str) -> list[int]:
 
 
 def case(product: str, seed: int) -> t.Any:
-    marks = [pytest.mark.live if product == "live" else pytest.mark.slow, *([] if (product, seed) == IN_CI else [pytest.mark.gate])]
+    marks = [
+        pytest.mark.live if product == "live" else pytest.mark.slow,
+        *([] if (product, seed) == IN_CI else [pytest.mark.gate]),
+    ]
     return pytest.param(product, seed, id=f"{product}-{seed:02}", marks=marks)
 
 

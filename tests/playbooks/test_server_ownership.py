@@ -23,7 +23,15 @@ def vault_at(port: int, directory: pathlib.Path) -> t.Iterator[None]:
 
     class Vault(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
-            body = json.dumps({"type": "shamir", "initialized": True, "sealed": False, "version": "2.0.1", "removed_from_cluster": False})
+            body = json.dumps(
+                {
+                    "type": "shamir",
+                    "initialized": True,
+                    "sealed": False,
+                    "version": "2.0.1",
+                    "removed_from_cluster": False,
+                }
+            )
             self.send_response(200)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
@@ -33,7 +41,20 @@ def vault_at(port: int, directory: pathlib.Path) -> t.Iterator[None]:
             """Suppress the request log."""
 
     pem = directory / "vault.pem"
-    words = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=x"]
+    words = [
+        "openssl",
+        "req",
+        "-x509",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-nodes",
+        "-days",
+        "2",
+        "-subj",
+        "/CN=x",
+    ]
     subprocess.run([*words, "-keyout", pem, "-out", directory / "vault.crt"], check=True, capture_output=True)
     pem.write_text(pem.read_text() + (directory / "vault.crt").read_text())
     server = ThreadingHTTPServer(("127.0.0.1", port), Vault)
@@ -70,7 +91,9 @@ def test_host_names_may_differ_from_node_ids(built_cluster: LocalCluster, tmp_pa
 
     def play(playbook: str, *arguments: str) -> tuple[int, str]:
         command = [cluster.programs / "ansible-playbook", *renamed, ROOT / "playbooks" / f"{playbook}.yml", *arguments]
-        done = subprocess.run(command, env=cluster.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+        done = subprocess.run(
+            command, env=cluster.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+        )
         return done.returncode, " ".join(done.stdout.split())
 
     code, said = play("status")

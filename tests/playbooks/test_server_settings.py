@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of real clusters with added settings: the example inventory for OpenBao, and a cluster behind a load balancer."""
+"""Tests of real clusters with added settings: the example inventory for OpenBao, and a cluster behind a load
+balancer.
+"""
 
 from __future__ import annotations
 
@@ -86,7 +88,9 @@ def test_the_example_inventory_works(local: LocalCluster) -> None:
         assert example in text
         text = text.replace(example, here)
     given = yaml.safe_load(text)["openbao"]["vars"]
-    local.variables = {name: value for name, value in given.items() if name not in ("ansible_user", "holdfast_cluster_name")}
+    local.variables = {
+        name: value for name, value in given.items() if name not in ("ansible_user", "holdfast_cluster_name")
+    }
     install_release(local)
     local.play("build")
     assert local.play("build").changed == 0
@@ -99,12 +103,16 @@ def test_the_example_inventory_works(local: LocalCluster) -> None:
     with requests.Session() as anonymous:
         anonymous.trust_env = False
         port = local.base + 5 + 10 * HOSTS.index(leader)
-        assert "vault_core_" in anonymous.get(f"http://127.0.0.1:{port}/v1/sys/metrics?format=prometheus", timeout=20).text
+        assert (
+            "vault_core_" in anonymous.get(f"http://127.0.0.1:{port}/v1/sys/metrics?format=prometheus", timeout=20).text
+        )
     session.post(f"{url}/v1/sys/auth/userpass", json={"type": "userpass"}, timeout=20).raise_for_status()
     session.post(f"{url}/v1/auth/userpass/users/ada", json={"password": "right"}, timeout=20).raise_for_status()
     forwarded = {"X-Forwarded-For": "198.51.100.7"}
     for password in ["wrong"] * 7 + ["right"]:  # By default, five failures lock a user out.
-        login = session.post(f"{url}/v1/auth/userpass/login/ada", json={"password": password}, headers=forwarded, timeout=20)
+        login = session.post(
+            f"{url}/v1/auth/userpass/login/ada", json={"password": password}, headers=forwarded, timeout=20
+        )
     assert login.ok
     assert '"remote_address":"198.51.100.7"' in (local.state / "log" / "openbao-audit" / "requests.log").read_text()
 
@@ -143,17 +151,28 @@ def test_a_cluster_with_one_name_and_one_load_balancer(local: LocalCluster, bala
         assert "Set holdfast_tls_server_name" in said
 
     source = local.state / "balanced.holdfast.yml"
-    options = {"url": [balancer.url], "ca_cert": str(tls / "ca.pem"), "token_file": str(local.shares_file), "tls_server_name": NAME}
+    options = {
+        "url": [balancer.url],
+        "ca_cert": str(tls / "ca.pem"),
+        "token_file": str(local.shares_file),
+        "tls_server_name": NAME,
+    }
     source.write_text(json.dumps({"plugin": "holdfast.raft.cluster", **options}))
     for first in range(3):  # The load balancer connects to the leader, or to either standby.
         balancer.ports = itertools.repeat(local.base + 10 * first)  # type: ignore[assignment]
         command = [local.programs / "ansible-inventory", "-i", source, "--list"]
         done = subprocess.run(command, env=local.environment, capture_output=True, text=True, check=True)
         assert "WARNING" not in done.stderr
-        hosts = json.loads(done.stdout, object_hook=lambda value: value.get("__ansible_unsafe", value))["_meta"]["hostvars"]
-        assert {host: values["holdfast_node_api_addr"] for host, values in hosts.items()} == {host: local.url(host) for host in HOSTS}
+        hosts = json.loads(done.stdout, object_hook=lambda value: value.get("__ansible_unsafe", value))["_meta"][
+            "hostvars"
+        ]
+        assert {host: values["holdfast_node_api_addr"] for host, values in hosts.items()} == {
+            host: local.url(host) for host in HOSTS
+        }
 
     controller = {**connection, "holdfast_home": str(local.state / "cluster"), "holdfast_status_hosts": False}
     command = [local.programs / "ansible-playbook", "-i", source, "holdfast.raft.status", "-e", json.dumps(controller)]
-    done = subprocess.run(command, env=local.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+    done = subprocess.run(
+        command, env=local.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr

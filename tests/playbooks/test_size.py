@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that build one cluster with interruptions, grow it and shrink it. The tests depend on each other and run in order."""
+"""Tests that build one cluster with interruptions, grow it and shrink it.
+
+The tests depend on each other and run in order.
+"""
 
 from __future__ import annotations
 

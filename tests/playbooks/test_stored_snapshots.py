@@ -55,10 +55,16 @@ def stored(request: pytest.FixtureRequest, tmp_path: pathlib.Path) -> t.Iterator
         yield found
 
 
-def test_status_fails_for_an_overdue_snapshot_until_one_is_restored(stored: ScheduledJob, tmp_path: pathlib.Path) -> None:
+def test_status_fails_for_an_overdue_snapshot_until_one_is_restored(
+    stored: ScheduledJob, tmp_path: pathlib.Path
+) -> None:
     server, known = stored.server, stored.record
     write(server, "later")
-    server.request("PUT", record.PATH, dataclasses.asdict(dataclasses.replace(known, stored=known.stored - 9000, error="no bucket")))
+    server.request(
+        "PUT",
+        record.PATH,
+        dataclasses.asdict(dataclasses.replace(known, stored=known.stored - 9000, error="no bucket")),
+    )
     said = play(stored, "status", fails=True)
     assert "The job's error: no bucket" in said
     assert "holdfast.raft.snapshot_schedule" in said
@@ -67,15 +73,22 @@ def test_status_fails_for_an_overdue_snapshot_until_one_is_restored(stored: Sche
     assert f"the snapshot to restore is {known.file}" in said
     assert "problem:" not in said  # The restored record knows of no stored snapshot.
     assert read(server) == "kept"
-    assert {path.parent.name for path in tmp_path.rglob("*") if path.suffix in (".snap", ".fetched")} == {"store", "snapshots"}
+    assert {path.parent.name for path in tmp_path.rglob("*") if path.suffix in (".snap", ".fetched")} == {
+        "store",
+        "snapshots",
+    }
 
 
 @pytest.mark.gate
 def test_status_with_an_older_policy_or_without_a_record(stored: ScheduledJob) -> None:
     server, policy = stored.server, (ROOT / "playbooks" / "files" / "policies" / "status.hcl").read_text()
-    server.request("PUT", "sys/policies/acl/status", {"policy": policy.replace(record.PATH, "other")}).raise_for_status()
+    server.request(
+        "PUT", "sys/policies/acl/status", {"policy": policy.replace(record.PATH, "other")}
+    ).raise_for_status()
     token = server.request("POST", "auth/token/create", {"policies": ["status"]}).json()["auth"]["client_token"]
-    assert "not checked: the scheduled snapshots: the token may not read" in play(stored, "status", holdfast_token=token)
+    assert "not checked: the scheduled snapshots: the token may not read" in play(
+        stored, "status", holdfast_token=token
+    )
     assert "scheduled snapshots" not in play(stored, "status", holdfast_token=token, holdfast_snapshot_schedule=None)
     server.request("PUT", "sys/policies/acl/status", {"policy": policy}).raise_for_status()
     assert "scheduled snapshots" not in play(stored, "status", holdfast_token=token)
@@ -115,7 +128,9 @@ class Leader(Api):
 
 
 REBUILDS = [
-    pytest.param(HOLDFAST, None, id="holdfast-shamir", marks=pytest.mark.promise("a lost cluster is rebuilt from its target")),
+    pytest.param(
+        HOLDFAST, None, id="holdfast-shamir", marks=pytest.mark.promise("a lost cluster is rebuilt from its target")
+    ),
     pytest.param(HOLDFAST, {"static": {}}, id="holdfast-static", marks=pytest.mark.gate),
 ]
 if LIVE:
@@ -145,7 +160,13 @@ def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: 
             lost.clean()
         keys, temporary = new.shares_file.read_bytes(), new.shares_file.with_name("rebuild.json")
         rebuilding = ("-e", f"holdfast_shares_file={temporary}")
-        restoring = (*rebuilding, "-e", f"holdfast_restore_shares_file={new.shares_file}", "-e", "holdfast_take_over=true")
+        restoring = (
+            *rebuilding,
+            "-e",
+            f"holdfast_restore_shares_file={new.shares_file}",
+            "-e",
+            "holdfast_take_over=true",
+        )
         restoring += ("-e", json.dumps({"holdfast_snapshot_schedule": schedule, "holdfast_restore_from": "latest"}))
         try:
             assert "Rebuild a lost cluster" in " ".join(new.play("build", fails=True).output.split())

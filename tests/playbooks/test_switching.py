@@ -62,15 +62,29 @@ def test_a_configuration_that_fails_to_start_is_rolled_back(cluster: LocalCluste
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
-        pytest.param('"core/keyring', '"core/other', "sys/unseal", id="unseal", marks=pytest.mark.promise("a failed upgrade rolls back")),
-        pytest.param("    os.umask(0o077)", "    raise SystemExit('no start')", "no start", id="start", marks=pytest.mark.gate),
+        pytest.param(
+            '"core/keyring',
+            '"core/other',
+            "sys/unseal",
+            id="unseal",
+            marks=pytest.mark.promise("a failed upgrade rolls back"),
+        ),
+        pytest.param(
+            "    os.umask(0o077)", "    raise SystemExit('no start')", "no start", id="start", marks=pytest.mark.gate
+        ),
     ],
 )
-def test_a_version_that_fails_is_rolled_back(cluster: LocalCluster, tmp_path: pathlib.Path, old: str, new: str, reason: str) -> None:
+def test_a_version_that_fails_is_rolled_back(
+    cluster: LocalCluster, tmp_path: pathlib.Path, old: str, new: str, reason: str
+) -> None:
     """The new version accepts the configuration. It then fails to start, or to read the stored keys."""
     before, running, leader = commands(cluster), processes(cluster), cluster.leader()
     faulty = ("-e", f"holdfast_node_archive={faulty_archive(tmp_path, old, new)}")
-    text = " ".join(cluster.play("upgrade", *faulty, "-e", f"holdfast_snapshot_file={tmp_path}/before.snap", fails=True).output.split())
+    text = " ".join(
+        cluster.play(
+            "upgrade", *faulty, "-e", f"holdfast_snapshot_file={tmp_path}/before.snap", fails=True
+        ).output.split()
+    )
     assert reason in text.rpartition("fatal:")[2]
     assert (tmp_path / "before.snap").stat().st_size
     (restarted,) = (name for name, pid in processes(cluster).items() if pid != running[name])

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that with two clusters in one inventory, managing one never removes the other's servers. The tests depend on each other."""
+"""Tests that with two clusters in one inventory, managing one never removes the other's servers.
+
+The tests depend on each other.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +22,8 @@ pytestmark = pytest.mark.gate
 class TwoClusters(LocalCluster):
     """An inventory with several clusters.
 
-    `alpha` has n1 and n3, and `beta` has n2. `gamma` has n4, shares alpha's directories and is never built. `retired` holds the group of
-    retired hosts.
+    `alpha` has n1 and n3, and `beta` has n2. `gamma` has n4, shares alpha's directories and is never built. `retired`
+    holds the group of retired hosts.
     """
 
     retired: t.ClassVar[dict[str, dict[str, str]]] = {}
@@ -32,19 +35,35 @@ class TwoClusters(LocalCluster):
         for name in ("holdfast_state_dir", "holdfast_clean", "holdfast_snapshot_dir", "holdfast_cluster_name"):
             del values[name]
         values["holdfast_node_archive_cache"] = str(ROOT / ".state" / "cache")
-        number = {"n1": {"node_number": 0}, "n2": {"node_number": 1}, "n3": {"node_number": 2}, "n4": {"node_number": 3}}
+        number = {
+            "n1": {"node_number": 0},
+            "n2": {"node_number": 1},
+            "n3": {"node_number": 2},
+            "n4": {"node_number": 3},
+        }
         groups = {"alpha": ("n1", "n3"), "beta": ("n2",), "gamma": ("n4",)}
         children: dict[str, t.Any] = {
             group: {
                 "hosts": {host: number[host] for host in hosts if host not in self.retired},
-                "vars": {"holdfast_cluster_name": group, "holdfast_home": f"{place}/{'alpha' if group == 'gamma' else group}"},
+                "vars": {
+                    "holdfast_cluster_name": group,
+                    "holdfast_home": f"{place}/{'alpha' if group == 'gamma' else group}",
+                },
             }
             for group, hosts in groups.items()
         }
-        children["holdfast_retired"] = {"hosts": {host: {**number[host], **more} for host, more in self.retired.items()}}
+        children["holdfast_retired"] = {
+            "hosts": {host: {**number[host], **more} for host, more in self.retired.items()}
+        }
         inventory = self.state / "two.json"
         inventory.write_text(json.dumps({"all": {"vars": values, "children": children}}))
-        return [str(self.programs / "ansible-playbook"), "-i", str(inventory), str(ROOT / "playbooks" / f"{playbook}.yml"), *arguments]
+        return [
+            str(self.programs / "ansible-playbook"),
+            "-i",
+            str(inventory),
+            str(ROOT / "playbooks" / f"{playbook}.yml"),
+            *arguments,
+        ]
 
 
 def group(name: str, *more: str) -> tuple[str, ...]:
@@ -67,7 +86,9 @@ def test_only_servers_removed_from_this_cluster_are_wiped(both: TwoClusters) -> 
     refused = both.play("shrink", *group("alpha", "-e", "holdfast_remove=n2"), fails=True)
     assert "not of the cluster alpha, whose group is alpha, but of another one" in " ".join(refused.output.split())
     # Skip the first play, so that its results are missing.
-    both.play("shrink", *group("alpha", "-e", "holdfast_remove=n3", "--start-at-task", "Try to reach the host"), fails=True)
+    both.play(
+        "shrink", *group("alpha", "-e", "holdfast_remove=n3", "--start-at-task", "Try to reach the host"), fails=True
+    )
     both.retired["n2"] = {}  # It no longer has its group's variables, so only the host knows its cluster.
     both.play("shrink", *group("alpha"))
     assert {name: both.pid(name) for name in pids} == pids
@@ -77,7 +98,9 @@ def test_clean_keeps_the_keys_of_another_cluster(both: TwoClusters) -> None:
     """Building gamma is refused because its key file is in use, so an operator may try to clean it next."""
     home = both.state / "cluster" / "alpha"
     before = sorted(home.rglob("*"))
-    assert "holds unseal keys already (those of https://" in " ".join(both.play("build", *group("gamma"), fails=True).output.split())
+    assert "holds unseal keys already (those of https://" in " ".join(
+        both.play("build", *group("gamma"), fails=True).output.split()
+    )
     told = " ".join(both.play("clean", *group("gamma", "-e", "holdfast_clean=gamma")).output.split())
     assert "not known to be those of the cluster gamma" in told
     assert sorted(home.rglob("*")) == before

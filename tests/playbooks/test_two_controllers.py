@@ -60,7 +60,9 @@ class Watch:
 
 
 def test_two_controllers_never_restart_two_servers_at_once(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """AWX runs jobs of different templates concurrently in separate containers, so they cannot see each other's local locks."""
+    """AWX runs jobs of different templates concurrently in separate containers, so they cannot see each other's local
+    locks.
+    """
     before = {name: cluster.pid(name) for name in NAMES}
     other = tmp_path / "home"
     for name in ("secrets", "pki"):
@@ -68,7 +70,9 @@ def test_two_controllers_never_restart_two_servers_at_once(cluster: LocalCluster
     commands = [cluster.command("rolling_restart", *home) for home in ((), ("-e", f"holdfast_home={other}"))]
     with Watch(cluster) as watch:
         plays = [
-            subprocess.Popen(command, env=cluster.environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            subprocess.Popen(
+                command, env=cluster.environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+            )
             for command in commands
         ]
         texts = [play.communicate()[0] for play in plays]
@@ -80,7 +84,11 @@ def test_two_controllers_never_restart_two_servers_at_once(cluster: LocalCluster
 def test_the_restart_lock_of_another_run_blocks_restarts(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     """The lock applies even though all servers respond, because the other run is about to stop one."""
     before, leader = {name: cluster.pid(name) for name in NAMES}, cluster.leader()
-    turn = ["sh", str(ROOT / "playbooks" / "tasks" / "files" / "turn.sh"), str(cluster.state / "cluster" / "etc" / leader / "turn")]
+    turn = [
+        "sh",
+        str(ROOT / "playbooks" / "tasks" / "files" / "turn.sh"),
+        str(cluster.state / "cluster" / "etc" / leader / "turn"),
+    ]
     ended = threading.Event()
 
     def go_on() -> None:
@@ -112,11 +120,16 @@ def test_restarts_proceed_when_the_leaders_host_is_unreachable(cluster: LocalClu
     assert cluster.pid(name) != before
 
 
-def test_a_server_lost_during_the_operators_tasks_blocks_the_restart(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+def test_a_server_lost_during_the_operators_tasks_blocks_the_restart(
+    cluster: LocalCluster, tmp_path: pathlib.Path
+) -> None:
     """These tasks can take minutes, so the quorum must be checked again after them."""
     before, leader = {name: cluster.pid(name) for name in NAMES}, cluster.leader()
     first, lost = (name for name in NAMES if name != leader)
-    task = {"name": "Lose another one", "ansible.builtin.command": [sys.executable, str(ROOT / "tools" / "local_cluster.py")]}
+    task = {
+        "name": "Lose another one",
+        "ansible.builtin.command": [sys.executable, str(ROOT / "tools" / "local_cluster.py")],
+    }
     task["ansible.builtin.command"] = {"argv": [*task["ansible.builtin.command"], str(cluster.state / "cluster"), lost]}
     (tmp_path / "before.yml").write_text(json.dumps([task]))
     given = ("-e", f"holdfast_before_host={tmp_path}/before.yml", "-e", "holdfast_wait_timeout=5")

@@ -17,7 +17,8 @@ BROKEN = "{{ {'default_lease_ttl': '24h', 'max_lease_ttl': '1h'} if inventory_ho
 
 @pytest.mark.gate
 @pytest.mark.skipif(
-    not shutil.which("micromamba") and not shutil.which("conda"), reason="there is no micromamba or conda to install Vault with"
+    not shutil.which("micromamba") and not shutil.which("conda"),
+    reason="there is no micromamba or conda to install Vault with",
 )
 def test_the_last_leader_fails_and_stays_down_until_it_is_corrected(tmp_path: pathlib.Path) -> None:
     cluster = LocalCluster(tmp_path)
@@ -31,13 +32,19 @@ def test_the_last_leader_fails_and_stays_down_until_it_is_corrected(tmp_path: pa
         assert "and stays down. It was not rolled back, because the old version cannot follow" in said
         assert "cannot have DefaultLeaseTTL larger than MaxLeaseTTL" in said
         session = cluster.session()
-        versions = [session.get(f"{cluster.url(name)}/v1/sys/seal-status", timeout=20).json()["version"] for name in ("n2", "n3")]
+        versions = [
+            session.get(f"{cluster.url(name)}/v1/sys/seal-status", timeout=20).json()["version"]
+            for name in ("n2", "n3")
+        ]
         assert versions == [VERSION, VERSION]
         cluster.variables = {"holdfast_release": before}
-        assert f"is Vault {OLDER}, but the leader runs {VERSION}" in " ".join(cluster.play("build", fails=True).output.split())
+        assert f"is Vault {OLDER}, but the leader runs {VERSION}" in " ".join(
+            cluster.play("build", fails=True).output.split()
+        )
         cluster.variables = {"holdfast_release": after}
         cluster.play("build")
-        assert cluster.members("n2") == {"n1": True, "n2": True, "n3": True}  # n1 does not learn the leader immediately.
+        # n1 does not learn the leader immediately.
+        assert cluster.members("n2") == {"n1": True, "n2": True, "n3": True}
     finally:
         cluster.variables = {}
         cluster.clean()

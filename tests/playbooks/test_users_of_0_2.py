@@ -21,7 +21,11 @@ def test_no_routine_run_counts_as_a_saved_snapshot(tmp_path):
     cluster.use_hosts("n1")
 
     def saved():
-        return [gauge["Value"] for gauge in cluster.get("sys/metrics")["Gauges"] if gauge["Name"].endswith("saved_timestamp_seconds")]
+        return [
+            gauge["Value"]
+            for gauge in cluster.get("sys/metrics")["Gauges"]
+            if gauge["Name"].endswith("saved_timestamp_seconds")
+        ]
 
     try:
         assert "unseal keys: proven" in cluster.play("build").output
@@ -44,10 +48,15 @@ def test_a_new_default_restarts_no_server_that_the_run_cannot_unseal(tmp_path):
     environment = {**cluster.environment, "ANSIBLE_COLLECTIONS_PATH": str(tmp_path / "old")}
     try:
         old_build = [cluster.programs / "ansible-playbook", "-i", cluster.inventory, "holdfast.raft.build"]
-        done = subprocess.run(old_build, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            old_build, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        )
         assert done.returncode == 0, done.stdout
         pids = [cluster.pid(host) for host in cluster.members()]
-        assert "to be restarted, with the playbook rolling_restart" in cluster.play("build", "-e", "holdfast_leave_sealed=true").output
+        assert (
+            "to be restarted, with the playbook rolling_restart"
+            in cluster.play("build", "-e", "holdfast_leave_sealed=true").output
+        )
         assert [cluster.pid(host) for host in cluster.members()] == pids
         assert "TASK [Move leadership to another server]" in cluster.play("build").output
         assert set(pids).isdisjoint(cluster.pid(host) for host in cluster.members())
@@ -74,7 +83,10 @@ def test_an_upgrade_stays_unfinished_until_a_widened_policy_is_accepted(tmp_path
             assert "holdfast_accept_policies=ci" in output
             assert "the cluster writes data format" not in output
             assert cluster.get("sys/storage/raft/upgrade")["data"]["format"] == 3
-        assert "the cluster writes data format" in cluster.play("upgrade", *finish, "-e", "holdfast_accept_policies=ci").output
+        assert (
+            "the cluster writes data format"
+            in cluster.play("upgrade", *finish, "-e", "holdfast_accept_policies=ci").output
+        )
         assert cluster.get("sys/storage/raft/upgrade")["data"]["format"] > 3
     finally:
         cluster.clean()

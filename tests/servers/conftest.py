@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real holdfast server for each test module, for code that a fake could not test without inventing the server's behaviour."""
+"""A real holdfast server for each test module, for code that a fake could not test without inventing the server's
+behaviour.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,9 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import ma
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    with SingleServer(HOLDFAST, tmp_path_factory.mktemp("server"), settings={"unsafe_allow_api_audit_creation": True}) as found:
+    with SingleServer(
+        HOLDFAST, tmp_path_factory.mktemp("server"), settings={"unsafe_allow_api_audit_creation": True}
+    ) as found:
         yield found
 
 

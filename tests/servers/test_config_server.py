@@ -42,7 +42,10 @@ def apply(server, monkeypatch):
     def run(*objects, check=False, **options):
         warnings = []
         monkeypatch.setattr(_module, "warn", lambda _module, text: warnings.append(text))
-        return {**run_module(api_objects.main, server.options(objects=list(objects), **options), check), "warnings": warnings}
+        return {
+            **run_module(api_objects.main, server.options(objects=list(objects), **options), check),
+            "warnings": warnings,
+        }
 
     return run
 
@@ -69,16 +72,24 @@ def limited(server, rules):
 def test_pruning_keeps_declared_built_in_and_own_policies(server, settles):
     for name in ("declared", "stale", "holdfast-snapshot", "of-token", "of-entity"):
         server.call(f"{POLICIES}/{name}", policy=EVERYTHING)
-    server.call("auth/people/users/operator", password="secret", token_policies=["of-token"], token_no_default_policy=True)
+    server.call(
+        "auth/people/users/operator", password="secret", token_policies=["of-token"], token_no_default_policy=True
+    )
     login = server.call("auth/people/login/operator", password="secret")["auth"]
     server.call(f"identity/entity/id/{login['entity_id']}", policies=["of-entity"])
-    result = settles(entry(f"{POLICIES}/Declared", policy=EVERYTHING), prune=["sys/policy"], token=login["client_token"])
+    result = settles(
+        entry(f"{POLICIES}/Declared", policy=EVERYTHING), prune=["sys/policy"], token=login["client_token"]
+    )
     assert result["deleted"] == [f"{POLICIES}/stale"]
     assert [warning.split()[0] for warning in result["warnings"]] == [f"{POLICIES}/of-entity", f"{POLICIES}/of-token"]
-    assert {"declared", "default", "holdfast-snapshot", "of-token", "of-entity"} <= set(server.read(f"{POLICIES}?list=true")["keys"])
+    assert {"declared", "default", "holdfast-snapshot", "of-token", "of-entity"} <= set(
+        server.read(f"{POLICIES}?list=true")["keys"]
+    )
 
 
-@pytest.mark.parametrize(("written", "listed"), [("one/pruned", "one/pruned"), ("two/data/pruned", "two/metadata/pruned")])
+@pytest.mark.parametrize(
+    ("written", "listed"), [("one/pruned", "one/pruned"), ("two/data/pruned", "two/metadata/pruned")]
+)
 def test_pruning_deletes_only_undeclared_secrets_below_its_path(server, settles, written, listed):
     for name in ("/kept", "/Kept", "/deep", "/deep/kept", "/deep/stale", "-sibling"):
         server.call(written + name, data={"v": "1"})
@@ -90,7 +101,9 @@ def test_pruning_deletes_only_undeclared_secrets_below_its_path(server, settles,
 def test_an_entry_for_a_part_of_a_role_keeps_the_role(server, settles):
     for name in ("kept", "stale"):
         server.call(f"auth/apps/role/{name}", token_ttl=60)
-    assert settles(entry("auth/apps/role/kept/role-id", role_id="fixed"), prune=["auth/apps/role"])["deleted"] == ["auth/apps/role/stale"]
+    assert settles(entry("auth/apps/role/kept/role-id", role_id="fixed"), prune=["auth/apps/role"])["deleted"] == [
+        "auth/apps/role/stale"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -122,7 +135,11 @@ def test_an_entry_for_a_part_of_a_role_keeps_the_role(server, settles):
         ([entry("auth/people/users/ann", password="s3cret")], [], "move it from data to write_only"),
         ([entry("identity/entity/name/ann", password="s3cret")], [], "move it from data to write_only"),
         ([entry("one/a", **{"password:s3cret": None})], [], "whose name includes its value"),
-        ([entry("auth/people/users/ann", {"password": "s3cret"}, token_bound_cidr="10.0.0.0/8")], [], "did you mean token_bound_cidrs"),
+        (
+            [entry("auth/people/users/ann", {"password": "s3cret"}, token_bound_cidr="10.0.0.0/8")],
+            [],
+            "did you mean token_bound_cidrs",
+        ),
         ([entry("auth/people/users/ann", {"passphrase": "s3cret"})], [], "has no field passphrase"),
         ([entry("auth/people/users/ann"), entry("auth/people/users/Ann")], [], "are the same object"),
         ([entry(f"{POLICIES}/FIRST", policy=RULES)], [], "are the same object"),
@@ -133,7 +150,11 @@ def test_an_entry_for_a_part_of_a_role_keeps_the_role(server, settles):
         ([entry(f"identity/entity/name/{name}", aliases={"people": "a"}) for name in "ab"], [], "have the same alias"),
         ([entry("identity/entity/name/a", alias={"people": "a"})], [], "did you mean aliases"),
         ([entry("identity/group/name/a", aliases={"people": "a"})], [], "only a group with type: external"),
-        ([entry("identity/group/name/a", type="external", aliases={"people": "a", "staff": "a"})], [], "only one alias"),
+        (
+            [entry("identity/group/name/a", type="external", aliases={"people": "a", "staff": "a"})],
+            [],
+            "only one alias",
+        ),
         ([entry("identity/group/name/a", type="external", member_entities=[])], [], "only an internal group"),
         ([entry("identity/group/name/a", member_entities=[], member_entity_ids=[])], [], "either by name or by ID"),
         ([entry("identity/group/name/a", member_entities=["nobody"])], [], "must exist or be declared"),
@@ -174,7 +195,10 @@ def test_the_removal_of_a_mount_that_takes_100_seconds(apply, monkeypatch, timeo
 def test_a_mount_is_tuned_in_place_and_removed_only_on_request(server, settles, apply):
     settles(entry("team/data/a", data={"v": "kept"}), entry("sys/mounts/team", type="kv-v2"), prune=["team/metadata"])
     settles(entry("sys/mounts/team", type="kv-v2", description="new", config={"max_lease_ttl": "2h"}))
-    assert (server.read("team/data/a")["data"], server.read("sys/mounts")["team/"]["config"]["max_lease_ttl"]) == ({"v": "kept"}, 7200)
+    assert (server.read("team/data/a")["data"], server.read("sys/mounts")["team/"]["config"]["max_lease_ttl"]) == (
+        {"v": "kept"},
+        7200,
+    )
     removed = settles(absent("sys/mounts/team"), absent("team/metadata/a"), allow_unmount=True)
     assert (removed["deleted"], removed["warnings"]) == (["sys/mounts/team"], [])
     assert "no mount serves team/metadata/a" in apply(absent("team/metadata/a"))["warnings"][0]
@@ -183,7 +207,10 @@ def test_a_mount_is_tuned_in_place_and_removed_only_on_request(server, settles, 
 @pytest.mark.parametrize(
     ("failing", "message"),
     [
-        (entry("auth/apps/role/odd", colour="red"), "did not store it as written. auth/apps/role/odd has no field colour"),
+        (
+            entry("auth/apps/role/odd", colour="red"),
+            "did not store it as written. auth/apps/role/odd has no field colour",
+        ),
         (entry("auth/apps/role/bad", token_ttl="soon"), "400"),
     ],
 )
@@ -208,7 +235,10 @@ def test_nothing_is_deleted_unless_all_writes_are_verified(server, apply, failin
 )
 def test_a_missing_permission_is_found_before_the_first_write(server, apply, objects, message):
     server.call("one/read-only", v="1")
-    token = limited(server, 'path "one/read-only" { capabilities = ["read"] } path "one/first" { capabilities = ["read", "create"] }')
+    token = limited(
+        server,
+        'path "one/read-only" { capabilities = ["read"] } path "one/first" { capabilities = ["read", "create"] }',
+    )
     with pytest.raises(ModuleFailed, match=f"Nothing was configured.*{message}"):
         apply(entry("one/first", v="1"), *objects, token=token)
 
@@ -224,13 +254,18 @@ def test_secrets_are_compared_exactly_and_never_shown(server, settles, path):
 
 def test_a_write_only_field_is_sent_again_only_on_request(server, apply):
     for value, resend, stored in (("first", False, "first"), ("second", False, "first"), ("second", True, "second")):
-        result = apply(entry("two/data/once", {"data": {"v": value}}), entry("one/plain", v="1"), resend_write_only=resend)
+        result = apply(
+            entry("two/data/once", {"data": {"v": value}}), entry("one/plain", v="1"), resend_write_only=resend
+        )
         assert server.read("two/data/once")["data"] == {"v": stored}
     assert result["written"] == ["two/data/once"]
 
 
 def test_a_change_by_hand_is_undone_for_every_object(server, settles):
-    roles = [entry(f"auth/apps/role/r{number}", token_policies="b, A", token_ttl="20m", role_id=f"id{number}") for number in range(9)]
+    roles = [
+        entry(f"auth/apps/role/r{number}", token_policies="b, A", token_ttl="20m", role_id=f"id{number}")
+        for number in range(9)
+    ]
     assert len(settles(*roles)["written"]) == 9
     server.call("auth/apps/role/r7", token_policies=["a", "b", "admin"])
     server.call("auth/apps/role/r8/role-id", role_id="other")
@@ -242,7 +277,9 @@ def test_aliases_and_members_that_are_not_declared_lose_their_access(server, set
         return entry(f"identity/entity/name/{name}", aliases=aliases)
 
     def aliases(name):
-        return {alias["mount_path"]: alias["name"] for alias in server.read(f"identity/entity/name/{name}")["aliases"] or ()}
+        return {
+            alias["mount_path"]: alias["name"] for alias in server.read(f"identity/entity/name/{name}")["aliases"] or ()
+        }
 
     group = "identity/group/name/team"
     settles(entity("ann", people="ann", staff="ann"), entity("bob"), entry(group, member_entities=["ann", "bob"]))

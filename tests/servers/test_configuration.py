@@ -25,14 +25,34 @@ def test_every_spelling_settles(server: SingleServer) -> None:
     lockout = {"lockout_threshold": "7", "lockout_duration": "5m", "lockout_counter_reset_duration": "6m"}
     settles(
         server,
-        entry("auth/roles/role/Web", token_ttl="20m", token_max_ttl="1d", secret_id_num_uses="5", bind_secret_id="true", role_id="web-id"),
-        entry("auth/roles/role/net", token_bound_cidrs=["10.0.0.1/32"], secret_id_bound_cidrs="10.0.0.1/32", token_policies="b, A"),
+        entry(
+            "auth/roles/role/Web",
+            token_ttl="20m",
+            token_max_ttl="1d",
+            secret_id_num_uses="5",
+            bind_secret_id="true",
+            role_id="web-id",
+        ),
+        entry(
+            "auth/roles/role/net",
+            token_bound_cidrs=["10.0.0.1/32"],
+            secret_id_bound_cidrs="10.0.0.1/32",
+            token_policies="b, A",
+        ),
         entry("auth/roles/role/old", policies=["web"], period="1h", token_bound_cidrs=[]),
-        entry("auth/token/roles/Job", allowed_policies="b, A", orphan=True, token_period="720h", token_bound_cidrs=["10.0.0.1/32"]),
+        entry(
+            "auth/token/roles/Job",
+            allowed_policies="b, A",
+            orphan=True,
+            token_period="720h",
+            token_bound_cidrs=["10.0.0.1/32"],
+        ),
         entry("/v1/sys/policy/Spelt", policy={"path": {"a": {"capabilities": ["read"]}}}),
         entry("spelt/config", delete_version_after="720h", max_versions="3"),
         entry("spelt/metadata/a b", custom_metadata={"owner": "web"}, delete_version_after=20),
-        entry("sys/mounts/spelt", type="kv", options={"version": 2}, description="one", config={"default_lease_ttl": 0}),
+        entry(
+            "sys/mounts/spelt", type="kv", options={"version": 2}, description="one", config={"default_lease_ttl": 0}
+        ),
         entry("sys/mounts/plain/deep", type="kv", options={"version": 1}),
         entry("sys/auth/roles", type="approle", config={"max_lease_ttl": "48h", "user_lockout_config": lockout}),
         entry("sys/auth/token/tune", default_lease_ttl="700h"),
@@ -41,17 +61,27 @@ def test_every_spelling_settles(server: SingleServer) -> None:
 
 
 def test_a_mount_is_tuned_but_never_replaced(server: SingleServer) -> None:
-    settles(server, entry("sys/mounts/tuned", type="kv-v2", config={"max_lease_ttl": "2h"}), entry("tuned/data/a", data={"v": "kept"}))
+    settles(
+        server,
+        entry("sys/mounts/tuned", type="kv-v2", config={"max_lease_ttl": "2h"}),
+        entry("tuned/data/a", data={"v": "kept"}),
+    )
     tuned = settles(server, entry("sys/mounts/tuned", type="kv", description="new", config={"max_lease_ttl": 0}))
     assert "config.max_lease_ttl: 7200" in tuned["diff"][0]["before"]
-    for data, message in (({"type": "pki"}, "has type kv, not pki"), ({"type": "kv-v1"}, "version 2, not 1"), ({"local": True}, "local")):
+    for data, message in (
+        ({"type": "pki"}, "has type kv, not pki"),
+        ({"type": "kv-v1"}, "version 2, not 1"),
+        ({"local": True}, "local"),
+    ):
         with pytest.raises(ModuleFailed, match=message):
             apply(server, entry("sys/policies/acl/never", policy=RULES), entry("sys/mounts/tuned", **data))
     with pytest.raises(ModuleFailed, match="holdfast_confirm"):
         apply(server, entry("sys/policies/acl/never", policy=RULES), absent("sys/mounts/tuned"))
     assert exists(server, "tuned/data/a")
     assert not exists(server, "sys/policies/acl/never")
-    assert settles(server, absent("sys/mounts/tuned"), absent("tuned/data/a"), allow_unmount=True)["deleted"] == ["sys/mounts/tuned"]
+    assert settles(server, absent("sys/mounts/tuned"), absent("tuned/data/a"), allow_unmount=True)["deleted"] == [
+        "sys/mounts/tuned"
+    ]
 
 
 def test_a_new_mount_may_have_a_separate_tune_entry(server: SingleServer) -> None:
@@ -73,9 +103,9 @@ def test_a_key_that_is_no_longer_declared_leaves_its_secret(server: SingleServer
 
 def test_entities_and_groups_are_declared_by_name(server: SingleServer) -> None:
     (block,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "identity.md").read_text())
-    example = yaml.safe_load(block.replace("userpass: ann", "people: ann").replace("sys/auth/userpass", "sys/auth/people"))[
-        "holdfast_config"
-    ]
+    example = yaml.safe_load(
+        block.replace("userpass: ann", "people: ann").replace("sys/auth/userpass", "sys/auth/people")
+    )["holdfast_config"]
 
     def read(path: str) -> t.Any:
         return server.request("GET", f"identity/{path}").json()["data"]
@@ -96,7 +126,9 @@ def test_entities_and_groups_are_declared_by_name(server: SingleServer) -> None:
     assert (web["alias"]["mount_path"], web["alias"]["name"]) == ("auth/oidc/", "web-team")
     assert read("group/name/on-call")["member_group_ids"] == [web["id"]]
     spelt = entry("identity/group/name/WEB", type="external", aliases={"auth/oidc/": "Web-Team"})
-    assert not apply(server, *example[:3], spelt, entry("identity/group/name/on-call", member_entities=["ANN"]))["changed"]
+    assert not apply(server, *example[:3], spelt, entry("identity/group/name/on-call", member_entities=["ANN"]))[
+        "changed"
+    ]
 
     settles(server, absent("sys/auth/oidc"), allow_unmount=True)
     assert len(settles(server, *example)["written"]) == 3  # The aliases follow the new accessor.
@@ -129,9 +161,15 @@ def test_entities_and_groups_are_declared_by_name(server: SingleServer) -> None:
         ("group", {"member_entities": [], "member_entity_ids": []}, "by name or by ID"),
     ],
 )
-def test_a_wrong_alias_or_member_is_refused_first(server: SingleServer, kind: str, data: dict[str, t.Any], message: str) -> None:
+def test_a_wrong_alias_or_member_is_refused_first(
+    server: SingleServer, kind: str, data: dict[str, t.Any], message: str
+) -> None:
     with pytest.raises(ModuleFailed, match=message):
-        apply(server, entry("identity/entity/name/first", aliases={"token": "first"}), entry(f"identity/{kind}/name/bad", **data))
+        apply(
+            server,
+            entry("identity/entity/name/first", aliases={"token": "first"}),
+            entry(f"identity/{kind}/name/bad", **data),
+        )
     assert not exists(server, "identity/entity/name/first")
 
 
@@ -161,7 +199,12 @@ def test_write_only_values_are_hidden_and_sent_again_on_request(server: SingleSe
 def test_kv_secrets_are_compared_exactly_and_never_shown(server: SingleServer) -> None:
     mounts = (entry("sys/mounts/one", type="kv"), entry("sys/mounts/two", type="kv-v2"))
     for value in ("1200s", "20m"):
-        result = settles(server, *mounts, entry("one/a", password=value), entry("two/data/a", {"data": {"k": "x9"}}, data={"v": value}))
+        result = settles(
+            server,
+            *mounts,
+            entry("one/a", password=value),
+            entry("two/data/a", {"data": {"k": "x9"}}, data={"v": value}),
+        )
         assert not re.search("1200s|20m|x9", json.dumps(result))
     assert server.request("GET", "two/data/a").json()["data"]["data"] == {"v": "20m", "k": "x9"}
 
@@ -197,7 +240,10 @@ def test_an_ignored_field_fails_the_run_before_anything_is_deleted(server: Singl
 )
 def test_bad_input_changes_nothing(server: SingleServer, wrong: object, message: str) -> None:
     apply(
-        server, entry("sys/auth/known", type="approle"), entry("sys/mounts/known", type="kv-v2"), entry("auth/known/role/web", token_ttl=5)
+        server,
+        entry("sys/auth/known", type="approle"),
+        entry("sys/mounts/known", type="kv-v2"),
+        entry("auth/known/role/web", token_ttl=5),
     )
     with pytest.raises(ModuleFailed, match=message):
         apply(server, entry("sys/policies/acl/never", policy=RULES), wrong)
@@ -212,7 +258,10 @@ def test_pruning_deletes_only_what_is_undeclared(server: SingleServer) -> None:
     result = settles(server, *kept, prune=["auth/pruned/role", "pruned/metadata"])
     assert result["deleted"] == ["auth/pruned/role/old", "pruned/metadata/a/B"]
     assert exists(server, "pruned/data/a/b")
-    for path, message in (("auth/prune/role", "no mount serves it"), ("pruned/data", "lists its secrets below pruned/metadata")):
+    for path, message in (
+        ("auth/prune/role", "no mount serves it"),
+        ("pruned/data", "lists its secrets below pruned/metadata"),
+    ):
         with pytest.raises(ModuleFailed, match=message):
             apply(server, prune=[path])
 
@@ -223,7 +272,9 @@ def test_an_empty_list_under_its_older_name_removes_the_policies(server: SingleS
     assert not server.request("GET", "auth/older/role/web").json()["data"]["token_policies"]
 
 
-def test_an_object_that_the_token_cannot_see_does_not_count_as_absent(server: SingleServer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_object_that_the_token_cannot_see_does_not_count_as_absent(
+    server: SingleServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
     apply(server, entry("sys/mounts/unseen", type="kv"), entry("unseen/a", v="1"))
     token = server.request("PUT", "auth/token/create", {"policies": ["default"]}).json()["auth"]["client_token"]
     for path in ("unseen/a", "sys/mounts/unseen"):
@@ -243,7 +294,10 @@ def test_a_limited_token_keeps_its_own_policy(server: SingleServer) -> None:
     token = server.request("PUT", "auth/token/create", {"policies": ["admin"]}).json()["auth"]["client_token"]
     with pytest.raises(ModuleFailed, match="allows to update limited/a"):
         apply(server, entry("limited/a", v="2"), prune=["sys/policies/acl"], token=token)
-    assert "sys/policies/acl/stale" in settles(server, entry("limited/a", v="1"), prune=["sys/policies/acl"], token=token)["deleted"]
+    assert (
+        "sys/policies/acl/stale"
+        in settles(server, entry("limited/a", v="1"), prune=["sys/policies/acl"], token=token)["deleted"]
+    )
     left = set(server.request("LIST", "sys/policies/acl").json()["data"]["keys"])
     assert left - {"default-ceiling"} == {"admin", "default", "holdfast-status", "root"}
 
@@ -261,7 +315,13 @@ if LIVE:
                 entry("sys/mounts/database", type="database"),
                 entry("transit/keys/app", type="aes256-gcm96"),
                 entry("transit/keys/app/config", auto_rotate_period="24h"),
-                entry("database/config/app", secret, plugin_name="postgresql-database-plugin", connection_url=url, username="bao"),
+                entry(
+                    "database/config/app",
+                    secret,
+                    plugin_name="postgresql-database-plugin",
+                    connection_url=url,
+                    username="bao",
+                ),
             )
             settles(server, entry("transit/keys/app/config", auto_rotate_period="48h", deletion_allowed=True))
 
@@ -285,13 +345,20 @@ def test_the_playbook_applies_the_example_of_the_manual(server: SingleServer) ->
     for unset in ({}, {"holdfast_config": ""}):
         refusal = server.play("configure", fails=True, holdfast_config_prune=["auth/userpass/users"], **unset)
         assert "would delete everything below auth/userpass/users" in refusal
-    assert "it must be a list of entries" in server.play("configure", "-e", '{"holdfast_config": {"path": "a"}}', fails=True)
-    assert "1 deleted" in server.play("configure", "-e", "holdfast_confirm=holdfast", holdfast_config=[absent("sys/mounts/apps")])
+    assert "it must be a list of entries" in server.play(
+        "configure", "-e", '{"holdfast_config": {"path": "a"}}', fails=True
+    )
+    assert "1 deleted" in server.play(
+        "configure", "-e", "holdfast_confirm=holdfast", holdfast_config=[absent("sys/mounts/apps")]
+    )
 
 
 def test_the_type_of_a_bound_claim_is_corrected(server: SingleServer) -> None:
     mount = entry("sys/auth/claims", type="jwt")
-    for claims in ({"project": 22, "protected": True, "ref": [1]}, {"project": "22", "protected": "true", "ref": ["1"]}):
+    for claims in (
+        {"project": 22, "protected": True, "ref": [1]},
+        {"project": "22", "protected": "true", "ref": ["1"]},
+    ):
         settles(server, mount, entry("auth/claims/role/job", role_type="jwt", user_claim="sub", bound_claims=claims))
         assert server.request("GET", "auth/claims/role/job").json()["data"]["bound_claims"] == claims
 

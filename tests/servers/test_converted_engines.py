@@ -23,7 +23,9 @@ def test_the_engines_work_after_a_move(direction: str, tmp_path: pathlib.Path) -
         proof(old, "recorded", inventory, report={"to": product(target)})
         snapshot, keys = saved(old)
         snapshot, report = accept_all(snapshot, product(target), keys)
-        assert [item["name"] for item in report["left_behind"]] == ["crl-renewal"] * (direction == "out"), report["left_behind"]
+        assert [item["name"] for item in report["left_behind"]] == ["crl-renewal"] * (direction == "out"), report[
+            "left_behind"
+        ]
         restore(new, old, snapshot.read_bytes())
         assert differences(new, inventory, report) == {}
         for check in checks:
@@ -32,7 +34,9 @@ def test_the_engines_work_after_a_move(direction: str, tmp_path: pathlib.Path) -
         call(new, "transit/keys/aes256-gcm96/config", {"deletion_allowed": True})
         for method in ("DELETE", "POST"):
             call(new, "transit/keys/aes256-gcm96", method=method)
-        with pytest.raises(ModuleFailed, match="transit/keys/aes256-gcm96 rejects the old cluster's ciphertext and hmac"):
+        with pytest.raises(
+            ModuleFailed, match="transit/keys/aes256-gcm96 rejects the old cluster's ciphertext and hmac"
+        ):
             proof(new, "compared", inventory, report=report)
         found = differences(new, inventory, report)
         assert found["pki/config/crl"] == "differs in disable"

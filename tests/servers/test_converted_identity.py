@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Unusual identities, logins and templated policies in a move, with holdfast and the OpenBao or Vault that BAO_BIN names."""
+"""Unusual identities, logins and templated policies in a move, with holdfast and the OpenBao or Vault that BAO_BIN
+names.
+"""
 
 from __future__ import annotations
 
@@ -130,7 +132,10 @@ def test_local_aliases_and_the_tokens_of_unusual_entities_move_in(inward: tuple[
     assert dropped(move(old, new)) == {users[name]["accessor"] for name in ("deleted", "limited")}
     for server in (old, new):
         assert [name for name, auth in users.items() if reads(server, auth)] == ["plain", "merged"]
-        assert [log_in(server, name)["entity_id"] for name in ("plain", "merged")] == [users["plain"]["entity_id"], kept]
+        assert [log_in(server, name)["entity_id"] for name in ("plain", "merged")] == [
+            users["plain"]["entity_id"],
+            kept,
+        ]
         assert server.request("POST", "auth/local/login/disabled", {"password": VALUE}).status_code == 403
 
 
@@ -154,8 +159,16 @@ def test_an_external_group_without_an_alias_loses_its_members(inward: tuple[Sing
 def test_the_report_names_external_groups_that_no_login_will_update(inward: tuple[SingleServer, SingleServer]) -> None:
     old, _new = inward
     for name, accessor in (("updated", enable_jwt(old)), ("frozen", enable(old, "ldap", "ldap"))):
-        create(old, "group-alias", name=name, mount_accessor=accessor, canonical_id=create(old, "group", name=name, type="external"))
-    assert [note.rpartition(": ")[2] for note in dry_run(old, "holdfast")["notes"] if "external groups" in note] == ["frozen."]
+        create(
+            old,
+            "group-alias",
+            name=name,
+            mount_accessor=accessor,
+            canonical_id=create(old, "group", name=name, type="external"),
+        )
+    assert [note.rpartition(": ")[2] for note in dry_run(old, "holdfast")["notes"] if "external groups" in note] == [
+        "frozen."
+    ]
 
 
 @live
@@ -176,7 +189,9 @@ def test_mfa_for_all_users_does_not_fail_the_proof(inward: tuple[SingleServer, S
 @live
 @gate
 @pytest.mark.parametrize("key", ["future/rule", "packer/future/buckets/1"])
-def test_an_unknown_record_of_the_identity_store_needs_consent(inward: tuple[SingleServer, SingleServer], key: str) -> None:
+def test_an_unknown_record_of_the_identity_store_needs_consent(
+    inward: tuple[SingleServer, SingleServer], key: str
+) -> None:
     old, _new = inward
     call(old, f"sys/raw/logical/{read(old, 'sys/mounts')['identity/']['uuid']}/{key}", {"value": "{}"})
     assert f"leave behind unknown-identity-{key.partition('/')[0]};" in dry_run(old, "holdfast")["refusals"][0]
@@ -190,10 +205,18 @@ def test_roles_move_unless_holdfast_would_not_enforce_them(inward: tuple[SingleS
     enable_jwt(old)
     enable(old, "kubernetes", "kubernetes")
     moving = {
-        "jwt/role/claims": {"bound_claims": {"a": [1, True, "x"], "/b/c": "y"}, "claim_mappings": {"a": "b"}, "clock_skew_leeway": -1},
+        "jwt/role/claims": {
+            "bound_claims": {"a": [1, True, "x"], "/b/c": "y"},
+            "claim_mappings": {"a": "b"},
+            "clock_skew_leeway": -1,
+        },
         "jwt/role/older": {"policies": "app", "ttl": "1h", "num_uses": 3, "bound_cidrs": "127.0.0.1", "period": "1h"},
         "jwt/role/browser": {**browser, "max_age": 60, "oidc_scopes": "a,b", "verbose_oidc_logging": True},
-        "kubernetes/role/named": {"alias_name_source": "serviceaccount_name", "bound_cidrs": "127.0.0.1/32", "num_uses": 2},
+        "kubernetes/role/named": {
+            "alias_name_source": "serviceaccount_name",
+            "bound_cidrs": "127.0.0.1/32",
+            "num_uses": 2,
+        },
     }
     only_openbao = {
         "jwt/role/direct": {**browser, "callback_mode": "direct"},
@@ -217,8 +240,14 @@ def test_a_deny_rule_that_needs_alias_metadata_stops_the_login(tmp_path: pathlib
         call(old, "auth/local/users/other", {"password": VALUE, "policies": "app", "alias_metadata": {"team": "a"}})
         accepted = ["agent-registry/", *(f"auth/local/users/{name}:alias_metadata" for name in ("other", "banned"))]
         assert run_module(migration_check.main, old.options(to="openbao", leave_behind=accepted))["refusals"] == []
-        call(old, "auth/local/users/banned", {"password": VALUE, "policies": "app", "alias_metadata": {"banned": "mounts"}})
-        assert dropped(move(old, new, accepted=["auth/local/users/other:alias_metadata"])) == {"auth/local/users/banned"}
+        call(
+            old,
+            "auth/local/users/banned",
+            {"password": VALUE, "policies": "app", "alias_metadata": {"banned": "mounts"}},
+        )
+        assert dropped(move(old, new, accepted=["auth/local/users/other:alias_metadata"])) == {
+            "auth/local/users/banned"
+        }
         assert [reads(old, log_in(old, name)) for name in ("other", "banned")] == [True, False]
         refusals = run_module(migration_check.main, old.options(to="openbao", leave_behind=accepted))["refusals"]
         assert ["auth/local/users/banned" in refusal for refusal in refusals] == [True]
@@ -230,14 +259,18 @@ def test_a_local_alias_moves_out_and_can_be_deleted(tmp_path: pathlib.Path) -> N
     with started(HOLDFAST, tmp_path / "old") as old, started(LIVE, tmp_path / "new") as new:
         accessor = enable(old, "local", "userpass", local=True)
         entity, idle = new_user(old, "ann")["entity_id"], new_user(old, "idle")
-        create(old, "entity-alias", name="shared", mount_accessor=enable(old, "shared", "userpass"), canonical_id=entity)
+        create(
+            old, "entity-alias", name="shared", mount_accessor=enable(old, "shared", "userpass"), canonical_id=entity
+        )
         call(old, f"identity/entity/id/{idle['entity_id']}", {"disabled": True})
         move(old, new, idle["client_token"])
         assert Api(new.url, idle["client_token"]).request("GET", "auth/token/lookup-self").status_code == 403
         aliases = {alias["name"]: alias for alias in read(new, f"identity/entity/id/{entity}")["aliases"]}
         assert log_in(new, "ann")["entity_id"] == entity
         call(
-            new, "identity/entity-alias", {"name": "ann", "mount_accessor": accessor, "canonical_id": entity, "custom_metadata": {"a": "b"}}
+            new,
+            "identity/entity-alias",
+            {"name": "ann", "mount_accessor": accessor, "canonical_id": entity, "custom_metadata": {"a": "b"}},
         )
         call(new, f"identity/entity-alias/id/{aliases['ann']['id']}", method="DELETE")
         call(new, "sys/seal")
@@ -247,13 +280,19 @@ def test_a_local_alias_moves_out_and_can_be_deleted(tmp_path: pathlib.Path) -> N
 
 
 def templated_policies(server: SingleServer) -> set[str]:
-    """Store a policy that grants and one that denies for each template, and return the paths in them that one entity may read."""
+    """Store a policy that grants and one that denies for each template, and return the paths in them that one entity
+    may read.
+    """
     enable(server, "local", "userpass")
     paths = []
     for name, (template, value) in TEMPLATES.items():
         end = "" if value == "*" else "*"
         write_policy(server, f"grant-{name}", {f"grant-{name}/{{{{{template}}}}}{end}": "read"})
-        rules = {"{{identity.entity.metadata.plain}}": "read", f"deny-{name}*": "read", f"deny-{name}/{{{{{template}}}}}{end}": "deny"}
+        rules = {
+            "{{identity.entity.metadata.plain}}": "read",
+            f"deny-{name}*": "read",
+            f"deny-{name}/{{{{{template}}}}}{end}": "deny",
+        }
         write_policy(server, f"deny-{name}", rules)
         paths += [f"{kind}-{name}/{rest}" for kind in ("grant", "deny") for rest in (value or "y", f"{value}x")]
     auth = new_user(server, "ann", policies=[path.partition("/")[0] for path in paths])
@@ -268,15 +307,21 @@ def refused_policies(report: Json) -> set[str]:
     return set(re.findall(r"policy ((?:grant|deny)-\w+)", " ".join(report["refusals"])))
 
 
-@pytest.mark.parametrize("products", [pytest.param("holdfast-live", marks=live), pytest.param("vault-openbao", marks=gate)])
+@pytest.mark.parametrize(
+    "products", [pytest.param("holdfast-live", marks=live), pytest.param("vault-openbao", marks=gate)]
+)
 def test_a_template_that_would_give_an_entity_more_is_refused(products: str, tmp_path: pathlib.Path) -> None:
     """The servers themselves show which policies grant more in the other product."""
     first, second = products.replace("live", product(LIVE)).split("-")
     with pair(first, second, tmp_path) as servers:
-        for (old, before), (new, after) in itertools.permutations([(server, templated_policies(server)) for server in servers]):
+        for (old, before), (new, after) in itertools.permutations(
+            [(server, templated_policies(server)) for server in servers]
+        ):
             to = product(new.program)
             converts = (product(old.program), to) != ("vault", "openbao")
-            refused = refused_policies(dry_run(old, to) if converts else run_module(migration_check.main, old.options(to=to)))
+            refused = refused_policies(
+                dry_run(old, to) if converts else run_module(migration_check.main, old.options(to=to))
+            )
             gained = {path.partition("/")[0] for path in after - before} - {
                 "grant-plus"
             }  # With the value a+b, that rule still names only the entity's own path.
@@ -295,7 +340,10 @@ def test_openbao_keeps_a_policy_whose_templates_only_deny(tmp_path: pathlib.Path
         move(old, new, auth["client_token"])
         for server in (old, new):
             client = Api(server.url, auth["client_token"])
-            assert [client.request("GET", f"sys/policies/acl/{name}").status_code for name in ("default", "app")] == [200, 403]
+            assert [client.request("GET", f"sys/policies/acl/{name}").status_code for name in ("default", "app")] == [
+                200,
+                403,
+            ]
 
 
 @gate
@@ -306,7 +354,9 @@ def test_openbao_keeps_a_role_that_binds_the_address(tmp_path: pathlib.Path) -> 
         call(old, "auth/jwt/role/r", {**JWT_ROLE, "token_strictly_bind_ip": True})
         call(old, "auth/approle/role/r", {"token_strictly_bind_ip": True})
         assert dropped(move(old, new)) == {"auth/approle/role/r"}
-        assert call(new, "auth/token/lookup", {"token": jwt_login(new)["client_token"]})["data"]["bound_cidrs"] == ["127.0.0.1"]
+        assert call(new, "auth/token/lookup", {"token": jwt_login(new)["client_token"]})["data"]["bound_cidrs"] == [
+            "127.0.0.1"
+        ]
 
 
 @pytest.mark.slow
@@ -314,7 +364,11 @@ def test_the_report_names_settings_with_which_logins_would_change(tmp_path: path
     with started(HOLDFAST, tmp_path) as server:
         settings = {
             "no-ca": {"kubernetes_host": server.url},
-            "no-issuer": {"kubernetes_host": server.url, "kubernetes_ca_cert": certificate(), "disable_iss_validation": False},
+            "no-issuer": {
+                "kubernetes_host": server.url,
+                "kubernetes_ca_cert": certificate(),
+                "disable_iss_validation": False,
+            },
             "complete": {"kubernetes_host": server.url, "kubernetes_ca_cert": certificate()},
             "no-secret": {"oidc_discovery_url": server.url, "oidc_client_id": "a", "skip_jwks_validation": True},
         }
@@ -334,7 +388,9 @@ def test_the_report_names_settings_with_which_logins_would_change(tmp_path: path
 
 @live
 @gate
-@pytest.mark.skipif(not (shutil.which("micromamba") or shutil.which("conda")), reason="there is no conda to install Kubernetes")
+@pytest.mark.skipif(
+    not (shutil.which("micromamba") or shutil.which("conda")), reason="there is no conda to install Kubernetes"
+)
 @pytest.mark.parametrize("direction", ["in", "out"])
 def test_a_pod_logs_in_and_renews_after_a_move(direction: str, tmp_path: pathlib.Path) -> None:
     source, target = (LIVE, HOLDFAST) if direction == "in" else (HOLDFAST, LIVE)
@@ -344,7 +400,11 @@ def test_a_pod_logs_in_and_renews_after_a_move(direction: str, tmp_path: pathlib
         with kubernetes_api.running(tmp_path, range(base, base + 3)) as api:
 
             def token(account: str, *audiences: str) -> str:
-                return str(api.call("POST", f"{accounts}/{account}/token", {"spec": {"audiences": audiences}})["status"]["token"])
+                return str(
+                    api.call("POST", f"{accounts}/{account}/token", {"spec": {"audiences": audiences}})["status"][
+                        "token"
+                    ]
+                )
 
             def pod_login(server: Api, role: str) -> Json:
                 return dict(call(server, "auth/kubernetes/login", {"role": role, "jwt": token("web", "ci")})["auth"])
@@ -359,14 +419,27 @@ def test_a_pod_logs_in_and_renews_after_a_move(direction: str, tmp_path: pathlib
             }
             api.call("POST", "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", binding)
             enable(old, "kubernetes", "kubernetes")
-            config = {"kubernetes_host": api.url, "kubernetes_ca_cert": api.ca.read_text(), "token_reviewer_jwt": token("reviewer")}
+            config = {
+                "kubernetes_host": api.url,
+                "kubernetes_ca_cert": api.ca.read_text(),
+                "token_reviewer_jwt": token("reviewer"),
+            }
             call(old, "auth/kubernetes/config", {**config, "disable_local_ca_jwt": True})
             write_policy(old, "app", {"sys/mounts": "read"})
-            role = {"bound_service_account_names": "web", "bound_service_account_namespaces": "sh*", "audience": "ci", "ttl": "1h"}
+            role = {
+                "bound_service_account_names": "web",
+                "bound_service_account_namespaces": "sh*",
+                "audience": "ci",
+                "ttl": "1h",
+            }
             binds = product(LIVE) == "openbao"
             logins = {}
             for name in ("serviceaccount_uid", "serviceaccount_name"):
-                call(old, f"auth/kubernetes/role/{name}", {**role, "alias_name_source": name, "token_strictly_bind_ip": binds})
+                call(
+                    old,
+                    f"auth/kubernetes/role/{name}",
+                    {**role, "alias_name_source": name, "token_strictly_bind_ip": binds},
+                )
                 logins[name] = pod_login(old, name)
                 call(old, f"identity/entity/id/{logins[name]['entity_id']}", {"policies": ["app"]})
 
@@ -375,7 +448,10 @@ def test_a_pod_logs_in_and_renews_after_a_move(direction: str, tmp_path: pathlib
                 client, again = Api(new.url, auth["client_token"]), pod_login(new, name)
                 assert call(client, "auth/token/renew-self", {"increment": "2h"})["auth"]["lease_duration"] == 7200
                 assert (again["entity_id"], reads(new, again), reads(new, auth)) == (auth["entity_id"], True, True)
-                assert bool(read(Api(new.url, again["client_token"]), "auth/token/lookup-self").get("bound_cidrs")) == binds
+                assert (
+                    bool(read(Api(new.url, again["client_token"]), "auth/token/lookup-self").get("bound_cidrs"))
+                    == binds
+                )
                 for other in (token("web"), token("reviewer", "ci")):
                     assert new.request("POST", "auth/kubernetes/login", {"role": name, "jwt": other}).status_code == 403
                 call(new, f"auth/kubernetes/role/{name}", method="DELETE")

@@ -43,9 +43,26 @@ ODD = ("a", "B", "größe", "with space", "x.y", "100%", "+", "*", "q?", "日本
 
 
 def convert(source: pathlib.Path, to: str, given: object, *more: str) -> subprocess.CompletedProcess[str]:
-    command = [HOLDFAST, "operator", "raft", "snapshot", "convert", str(source), f"{source}.{to}", "--to", to, "--format", "json", *more]
+    command = [
+        HOLDFAST,
+        "operator",
+        "raft",
+        "snapshot",
+        "convert",
+        str(source),
+        f"{source}.{to}",
+        "--to",
+        to,
+        "--format",
+        "json",
+        *more,
+    ]
     return subprocess.run(
-        command, input=given if isinstance(given, str) else json.dumps(given), capture_output=True, text=True, check=False
+        command,
+        input=given if isinstance(given, str) else json.dumps(given),
+        capture_output=True,
+        text=True,
+        check=False,
     )
 
 
@@ -66,7 +83,11 @@ def saved(server: SingleServer) -> tuple[pathlib.Path, dict]:
 
 def test_every_type_of_mount_has_a_rule() -> None:
     served = {("mounts", kind.kind) for kind in ENGINES.values()} | {("auth", name) for name in AUTH}
-    assert not [kind for kind in served if kind not in KINDS or "holdfast" not in [target.name for target in KINDS[kind].targets]]
+    assert not [
+        kind
+        for kind in served
+        if kind not in KINDS or "holdfast" not in [target.name for target in KINDS[kind].targets]
+    ]
 
 
 @pytest.mark.slow
@@ -105,7 +126,11 @@ def test_random_secrets_are_the_same_after_a_move_out_and_in(through: str, tmp_p
         paths = ["/".join(quote(part) for part in choose.choices(ODD, k=choose.randint(1, 3))) for _path in range(15)]
         for _step in range(200):
             bodies = {
-                "data": {"data": {choose.choice(ODD): choose.choice([None, 2**60 + 1, 0.1, "<&>", [1, {}], choose.choice(ODD)])}},
+                "data": {
+                    "data": {
+                        choose.choice(ODD): choose.choice([None, 2**60 + 1, 0.1, "<&>", [1, {}], choose.choice(ODD)])
+                    }
+                },
                 "metadata": {"max_versions": choose.randint(0, 4), "custom_metadata": {"k": choose.choice(ODD)}},
                 **{key: {"versions": [choose.randint(1, 5)]} for key in ("delete", "undelete", "destroy")},
             }
@@ -113,7 +138,9 @@ def test_random_secrets_are_the_same_after_a_move_out_and_in(through: str, tmp_p
             call(old, f"kv/{action}/{choose.choice(paths)}", bodies[action])
         proof(old, "recorded", tmp_path / "inventory")
         path, keys = saved(old)
-        path, report = accept_all(path, through, {**keys, "tokens": [canary_token(old.token, RUN), names["token"], names["jwt_token"]]})
+        path, report = accept_all(
+            path, through, {**keys, "tokens": [canary_token(old.token, RUN), names["token"], names["jwt_token"]]}
+        )
         restore(new, old, accept_all(path, "holdfast", keys)[0].read_bytes())
         assert differences(new, tmp_path / "inventory", {**report, "to": "holdfast"}) == {}
 
@@ -143,14 +170,20 @@ def test_nobody_gains_a_permission(tmp_path: pathlib.Path) -> None:
             call(old, f"sys/policies/acl/{name}", {"policy": text})
         tokens, ids = {}, {}
         for name, settings in entities.items():
-            call(old, f"auth/userpass/users/{name}", {"password": VALUE, "policies": name if name in policies else "grant"})
+            call(
+                old,
+                f"auth/userpass/users/{name}",
+                {"password": VALUE, "policies": name if name in policies else "grant"},
+            )
             auth = call(old, f"auth/userpass/login/{name}", {"password": VALUE})["auth"]
             tokens[name], ids[name] = auth["client_token"], auth["entity_id"]
             call(old, f"identity/entity/id/{ids[name]}", {"name": name, **settings})
         inner = call(old, "identity/group", {"name": "inner", "member_entity_ids": [ids["grouped"]]})["data"]["id"]
         call(old, "identity/group", {"name": "outer", "member_group_ids": [inner], "policies": ["deny"]})
         method = call(old, "identity/mfa/method/totp", {"issuer": "test"})["data"]["method_id"]
-        call(old, "identity/mfa/login-enforcement/one", {"mfa_method_ids": [method], "identity_entity_ids": [ids["mfa"]]})
+        call(
+            old, "identity/mfa/login-enforcement/one", {"mfa_method_ids": [method], "identity_entity_ids": [ids["mfa"]]}
+        )
         call(old, "auth/token/revoke", {"token": tokens["mfa"]})
         path, keys = saved(old)
         refused = convert(path, "holdfast", keys)
@@ -161,7 +194,9 @@ def test_nobody_gains_a_permission(tmp_path: pathlib.Path) -> None:
         for server in (old, new):
             readers = set()
             for name in entities:
-                auth = server.request("POST", f"auth/userpass/login/{name}", {"password": VALUE}).json().get("auth") or {}
+                auth = (
+                    server.request("POST", f"auth/userpass/login/{name}", {"password": VALUE}).json().get("auth") or {}
+                )
                 for kind, token in (("token", tokens[name]), ("login", auth.get("client_token"))):
                     root, server.token = server.token, token or "none"
                     readers |= {(name, kind)} if server.request("GET", "kv/closed").ok else set()
@@ -171,10 +206,17 @@ def test_nobody_gains_a_permission(tmp_path: pathlib.Path) -> None:
 
 @live
 def test_what_holdfast_cannot_enforce_about_identity_stays_behind(tmp_path: pathlib.Path) -> None:
-    with SingleServer(LIVE, tmp_path / "old", settings={"raw_storage_endpoint": True}) as old, started(HOLDFAST, tmp_path / "new") as new:
-        accessors = {name: enable_jwt(old, name, "oidc" if name == "by-type" else "jwt") for name in ("jwt", "by-type", "by-group", "odd")}
+    with SingleServer(LIVE, tmp_path / "old", settings={"raw_storage_endpoint": True}) as old, started(
+        HOLDFAST, tmp_path / "new"
+    ) as new:
+        accessors = {
+            name: enable_jwt(old, name, "oidc" if name == "by-type" else "jwt")
+            for name in ("jwt", "by-type", "by-group", "odd")
+        }
         outside = call(old, "identity/group", {"name": "outside", "type": "external"})["data"]["id"]
-        call(old, "identity/group-alias", {"name": "x", "mount_accessor": accessors["by-group"], "canonical_id": outside})
+        call(
+            old, "identity/group-alias", {"name": "x", "mount_accessor": accessors["by-group"], "canonical_id": outside}
+        )
         parent = call(old, "identity/group", {"name": "parent", "member_group_ids": [outside]})["data"]["id"]
         method = call(old, "identity/mfa/method/totp", {"issuer": "test"})["data"]["method_id"]
         enforcement = {"mfa_method_ids": [method], "identity_group_ids": [parent], "auth_method_types": ["oidc"]}
@@ -183,7 +225,15 @@ def test_what_holdfast_cannot_enforce_about_identity_stays_behind(tmp_path: path
         mounts = {**call(old, "sys/auth", method="GET")["data"], **call(old, "sys/mounts", method="GET")["data"]}
         call(old, "auth/jwt/role/odd", JWT_ROLE)
         for key in (f"sys/raw/auth/{mounts['jwt/']['uuid']}/role/odd", f"sys/raw/auth/{mounts['odd/']['uuid']}/config"):
-            call(old, key, {"value": json.dumps({**json.loads(call(old, key, method="GET")["data"]["value"]), "bound_future": "x"})})
+            call(
+                old,
+                key,
+                {
+                    "value": json.dumps(
+                        {**json.loads(call(old, key, method="GET")["data"]["value"]), "bound_future": "x"}
+                    )
+                },
+            )
         login = jwt_login(old)
         kept = call(old, "identity/entity", {"name": "kept"})["data"]["id"]
         call(old, "identity/entity/merge", {"from_entity_ids": [login["entity_id"]], "to_entity_id": kept})
@@ -199,7 +249,9 @@ def test_what_holdfast_cannot_enforce_about_identity_stays_behind(tmp_path: path
 
         # The API stores neither the policy root nor a second name that differs only in case.
         twin = Entity(name="KEPT", policies=["Root"])
-        bucket = foreign_identity.buckets(foreign_identity.ENTITIES, {twin.id: foreign_identity.encode_entity(twin)}).popitem()[1]
+        bucket = foreign_identity.buckets(
+            foreign_identity.ENTITIES, {twin.id: foreign_identity.encode_entity(twin)}
+        ).popitem()[1]
         value = {"value": base64.b64encode(b"G" + gzip.compress(bucket)).decode(), "encoding": "base64"}
         call(old, f"sys/raw/logical/{mounts['identity/']['uuid']}/packer/buckets/twin", value)
         report = json.loads(convert(saved(old)[0], "holdfast", keys, "--dry-run").stdout)
@@ -215,9 +267,15 @@ def test_template_values_that_could_widen_a_path_need_consent(tmp_path: pathlib.
         return [to for to, report in reports.items() if "template-values" in "".join(report["refusals"])]
 
     with started(HOLDFAST, tmp_path) as server:
-        call(server, "sys/policies/acl/id", {"policy": 'path "kv/{{identity.entity.id}}/*" { capabilities = ["read"] }'})
+        call(
+            server, "sys/policies/acl/id", {"policy": 'path "kv/{{identity.entity.id}}/*" { capabilities = ["read"] }'}
+        )
         assert asking() == []
-        call(server, "sys/policies/acl/team", {"policy": 'path "kv/{{identity.entity.metadata.team}}" { capabilities = ["read"] }'})
+        call(
+            server,
+            "sys/policies/acl/team",
+            {"policy": 'path "kv/{{identity.entity.metadata.team}}" { capabilities = ["read"] }'},
+        )
         assert asking() == ["vault"]
         call(server, "identity/entity", {"metadata": {"team": "*"}})
         assert asking() == ["openbao", "vault"]
@@ -258,7 +316,9 @@ def test_a_used_server_needs_consent_only_for_its_mounts_and_keeps_its_lockouts(
         assert "ocsp_servers" in report["left_behind"][0]["what"]
         assert "1 issuer, 1 key, 2 certificates, 1 role" in report["left_behind"][0]["what"]
         restore(new, old, snapshot.read_bytes())
-        assert [new.request("POST", f"auth/userpass/login/{name}", {"password": VALUE}).ok for name in ("ann", "bob")] == [False, True]
+        assert [
+            new.request("POST", f"auth/userpass/login/{name}", {"password": VALUE}).ok for name in ("ann", "bob")
+        ] == [False, True]
 
 
 @live
@@ -267,12 +327,16 @@ def test_a_transit_seal_moves(direction: str, tmp_path: pathlib.Path) -> None:
     source, target = (LIVE, HOLDFAST) if direction == "in" else (HOLDFAST, LIVE)
     with contextlib.ExitStack() as stack:
         seal: dict[str, t.Any] = {"transit": stack.enter_context(transit_seal(LIVE, tmp_path / "transit"))}
-        old, new = (stack.enter_context(SingleServer(name, tmp_path / product(name), seal)) for name in (source, target))
+        old, new = (
+            stack.enter_context(SingleServer(name, tmp_path / product(name), seal)) for name in (source, target)
+        )
         call(old, "sys/mounts/kv", {"type": "kv"})
         call(old, "kv/a", {"v": VALUE})
         path, keys = saved(old)
         assert "--config" in convert(path, product(target), keys).stderr
-        call(new, "sys/storage/raft/snapshot", accept_all(path, product(target), {**keys, "seal": seal})[0].read_bytes())
+        call(
+            new, "sys/storage/raft/snapshot", accept_all(path, product(target), {**keys, "seal": seal})[0].read_bytes()
+        )
         new.token = old.token
         until(lambda: new.request("GET", "kv/a").ok)
         assert new.makes_a_root_token(old.shares())

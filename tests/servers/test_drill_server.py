@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the drill's work inside the sandbox, run without the sandbox: reading a server, restoring a snapshot, and the upgrade."""
+"""Tests of the drill's work inside the sandbox, run without the sandbox: reading a server, restoring a snapshot, and
+the upgrade.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +42,10 @@ def snapshot(server):
 
 def test_every_readable_version_of_every_secret_is_read(server, snapshot):
     before = Reader(Api(server.url, server.token)).read()
-    versions = {f"team/two/{name} (version {number})" for name, number in (("kept", 1), ("kept", 2), ("kept/below", 1), ("expiring", 1))}
+    versions = {
+        f"team/two/{name} (version {number})"
+        for name, number in (("kept", 1), ("kept", 2), ("kept/below", 1), ("expiring", 1))
+    }
     assert set(before.hashes) == {"one/a", "one/deep/er/b ?#", "holdfast/snapshot", *versions}
     assert before.counts.items() >= COUNTS.items()
     server.call("one/a", v="2")
@@ -57,8 +62,14 @@ def order(server, snapshot, tmp_path, monkeypatch):
     (tmp_path / sandbox.SNAPSHOT).write_bytes(snapshot)
     monkeypatch.setattr(temporary, "ADDRESS", f"127.0.0.1:{port}")
     monkeypatch.setattr(temporary, "WAIT_S", 30)
-    monkeypatch.setattr(temporary, "configuration", lambda order: {**configuration(order), "cluster_addr": f"https://127.0.0.1:{port + 1}"})
-    monkeypatch.setattr(subprocess, "Popen", lambda *words, **options: started.append(start(*words, **options)) or started[-1])
+    monkeypatch.setattr(
+        temporary,
+        "configuration",
+        lambda order: {**configuration(order), "cluster_addr": f"https://127.0.0.1:{port + 1}"},
+    )
+    monkeypatch.setattr(
+        subprocess, "Popen", lambda *words, **options: started.append(start(*words, **options)) or started[-1]
+    )
     yield Order("prod", "holdfast", server.program, [], "a.snap", 60, shares=server.shares())
     for process in started:
         process.kill()
@@ -92,11 +103,21 @@ def test_the_copy_of_a_move_names_an_unknown_mount_whose_plugin_does_not_run(ord
 
     def without_plugin(api, method, path, *more, **options):
         if path == "one/?help=1":
-            raise ApiError("no handler for route", 404, api.url, ['no handler for route "one/". route entry found, but backend is nil.'])
+            raise ApiError(
+                "no handler for route",
+                404,
+                api.url,
+                ['no handler for route "one/". route entry found, but backend is nil.'],
+            )
         return request(api, method, path, *more, **options)
 
     monkeypatch.setattr(Api, "request", without_plugin)
-    monkeypatch.setattr(inventory.Survey, "take", lambda survey: dataclasses.replace(take(survey), settings_only=["one/", "team/two/"]))
+    monkeypatch.setattr(
+        inventory.Survey, "take", lambda survey: dataclasses.replace(take(survey), settings_only=["one/", "team/two/"])
+    )
     found = {}
-    copy.survey(dataclasses.replace(order, task={"key": "00" * 32, "products": ["holdfast"], "left_behind": [], "samples": {}}), found)
+    copy.survey(
+        dataclasses.replace(order, task={"key": "00" * 32, "products": ["holdfast"], "left_behind": [], "samples": {}}),
+        found,
+    )
     assert found["result"]["unreadable"] == {"one/": "cannot be used, because its plugin does not run"}

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compares the responses of the unit tests' fake cluster with those of real servers: holdfast, and the one that BAO_BIN names."""
+"""Compares the responses of the unit tests' fake cluster with those of real servers: holdfast, and the one that BAO_BIN
+names.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,10 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RA
 NOBODY = {"server_id": "nobody"}
 # In this order. None stands for a request without a body.
 REQUESTS: list[tuple[str, str, t.Any]] = [
-    *(("GET", f"sys/{path}", None) for path in ("seal-status", "health", "init", "leader", "ha-status", "audit", "mounts")),
+    *(
+        ("GET", f"sys/{path}", None)
+        for path in ("seal-status", "health", "init", "leader", "ha-status", "audit", "mounts")
+    ),
     *(("GET", f"{RAFT}/{path}", None) for path in ("configuration", "autopilot/state", "autopilot/configuration")),
     *(("GET", f"{RAFT}/{path}", None) for path in ("upgrade", "tls", "snapshot-status", "join-status")),
     ("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1}),
@@ -52,7 +57,8 @@ def test_the_comparison_finds_invented_fields() -> None:
 
 
 @pytest.mark.parametrize(
-    "program", [pytest.param(HOLDFAST, id="holdfast"), *([pytest.param(LIVE, marks=pytest.mark.live, id="live")] if LIVE else [])]
+    "program",
+    [pytest.param(HOLDFAST, id="holdfast"), *([pytest.param(LIVE, marks=pytest.mark.live, id="live")] if LIVE else [])],
 )
 def test_the_fake_invents_no_status_and_no_field(program: str, tmp_path: pathlib.Path) -> None:
     lab, differences = Lab(make_tls(tmp_path)), []
@@ -66,7 +72,9 @@ def test_the_fake_invents_no_status_and_no_field(program: str, tmp_path: pathlib
             assert kind_of(node.seal_status()) == kind
             for method, path, body in REQUESTS:
                 real = server.request(method, f"{path}?sealedcode=200" if path == "sys/health" else path, body)
-                status, fake = node.answer(method, path, cluster.token, body if isinstance(body, bytes) else json.dumps(body).encode())
+                status, fake = node.answer(
+                    method, path, cluster.token, body if isinstance(body, bytes) else json.dumps(body).encode()
+                )
                 if status != real.status_code:
                     differences.append(f"{method} {path}: {status}, not {real.status_code}")
                 elif status == 200:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reading, comparing and writing the items of recover_secrets. One real server stands for both the snapshot and the cluster."""
+"""Reading, comparing and writing the items of recover_secrets.
+
+One real server stands for both the snapshot and the cluster.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items.live import L
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
 from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
 
-AWKWARD = b'{"big":123456789012345678901234567890,"exact":0.10000000000000000001,"list":[1,"1",true,null,{}],"text":"\\u00e4{{ x }}"}'
+AWKWARD = (
+    b'{"big":123456789012345678901234567890,"exact":0.10000000000000000001,'
+    b'"list":[1,"1",true,null,{}],"text":"\\u00e4{{ x }}"}'
+)
 TUNING = {"max_lease_ttl": "2h", "audit_non_hmac_request_keys": ["a"], "listing_visibility": "unauth"}
 POLICY = "sys/policies/acl/deploy"
 
@@ -54,7 +60,9 @@ class Run:
     def __init__(self, server, items, to=""):
         self.server, self.wanted, key = server, Wanted.parse(items, to), transfer.new_key()
         extractor = Extractor(Api(server.url, server.token))
-        self.found = transfer.decrypt(key, transfer.encrypt(key, {item: extractor.find(item) for item in self.wanted.targets}))
+        self.found = transfer.decrypt(
+            key, transfer.encrypt(key, {item: extractor.find(item) for item in self.wanted.targets})
+        )
 
     def __call__(self, overwrite=False, token="", meanwhile=lambda: None, unfinished=(), live=Live):
         settings = Settings(token or self.server.token, given=(self.server.url,))
@@ -63,22 +71,31 @@ class Run:
         recovery.check_permissions()
         meanwhile()
         recovery.write()
-        lines = [line.strip() for objects in recovery.objects.values() for line in report.item_lines(objects, (), overwrite)]
+        lines = [
+            line.strip() for objects in recovery.objects.values() for line in report.item_lines(objects, (), overwrite)
+        ]
         assert "value-" not in str(lines)
         return lines
 
 
 def history(server, mount="secret", path="team/db"):
-    found = [server.read(f"{mount}/data/{path}?version={number}") for number in server.read(f"{mount}/metadata/{path}")["versions"]]
+    found = [
+        server.read(f"{mount}/data/{path}?version={number}")
+        for number in server.read(f"{mount}/metadata/{path}")["versions"]
+    ]
     return [version and version["data"]["password"] for version in found]
 
 
 def test_deleted_mounts_come_back_exactly(server):
     def state():
         paths = ["plain/b%20%3F%25", "secret/config", "sys/mounts/secret/tune", "secret/data/b"]
-        found = [json.loads(server.request("GET", path).text, parse_float=lambda text: [text])["data"] for path in paths]
+        found = [
+            json.loads(server.request("GET", path).text, parse_float=lambda text: [text])["data"] for path in paths
+        ]
         fields = ("custom_metadata", "max_versions", "cas_required", "delete_version_after", "current_version")
-        metadata = [server.read(f"secret/metadata/{path}")[name] for path in ("team/db", "b", "bare") for name in fields]
+        metadata = [
+            server.read(f"secret/metadata/{path}")[name] for path in ("team/db", "b", "bare") for name in fields
+        ]
         return found[:3], found[3]["data"], metadata, history(server)
 
     server.request("PUT", "plain/b%20%3F%25", AWKWARD).raise_for_status()
@@ -115,12 +132,15 @@ def test_different_items_are_replaced_only_on_request(server):
     run = Run(server, ["secret/", "plain/a", POLICY])
     server.call("secret/data/team/db", data={"user": "app", "password": "value-4", "port": 1})
     server.call("secret/metadata/team/db", custom_metadata={"other": "x"}, cas_required=True, delete_version_after="9h")
-    server.call("sys/mounts/secret/tune", default_lease_ttl="1h", description="Other", audit_non_hmac_response_keys=["b"])
+    server.call(
+        "sys/mounts/secret/tune", default_lease_ttl="1h", description="Other", audit_non_hmac_response_keys=["b"]
+    )
     server.call("plain/a", password="value-2")
     server.call(POLICY, policy="# second")
     for _attempt in range(2):
         assert run() == [
-            "different: secret/ (left alone; settings that differ: audit_non_hmac_response_keys, default_lease_ttl, description)",
+            "different: secret/ (left alone; settings that differ: audit_non_hmac_response_keys, default_lease_ttl, "
+            "description)",
             "different: secret/team/db (left alone; keys that differ: password, port; "
             "settings that differ: cas_required, custom_metadata, delete_version_after)",
             "different: plain/a (left alone; keys that differ: password)",
@@ -142,7 +162,11 @@ def test_a_concurrent_change_wins(server, deleted):
     for path in (f"secret/{deleted}/team/db", "plain/a", POLICY):
         server.call(path, "DELETE")
     assert ["changed during this run" in line for line in run(overwrite=True, meanwhile=write)] == [True] * 3
-    assert (history(server)[-1], server.read("plain/a")["password"], server.read(POLICY)["policy"]) == ("theirs", "theirs", "# theirs")
+    assert (history(server)[-1], server.read("plain/a")["password"], server.read(POLICY)["policy"]) == (
+        "theirs",
+        "theirs",
+        "# theirs",
+    )
 
 
 @pytest.mark.parametrize("writes", range(1, 6))
@@ -232,7 +256,9 @@ def test_a_mount_that_is_hidden_from_the_token_is_not_reported_as_missing(server
 
 def test_a_limited_token_recovers_a_mount(server):
     paths = ("sys/mounts/secret", "sys/mounts/secret/tune", "secret/*")
-    server.call(POLICY, policy="\n".join(f'path "{path}" {{ capabilities = ["read", "create", "update"] }}' for path in paths))
+    server.call(
+        POLICY, policy="\n".join(f'path "{path}" {{ capabilities = ["read", "create", "update"] }}' for path in paths)
+    )
     token, run = server.call("auth/token/create", policies=["deploy"])["auth"]["client_token"], Run(server, "secret/")
     server.call("sys/mounts/secret", "DELETE")
     assert run(token=token) == ["missing: secret/ (recovered)", "missing: secret/team/db (recovered)"]
@@ -242,14 +268,17 @@ def test_a_limited_token_recovers_a_mount(server):
 def test_similar_names_are_suggested(server):
     meant = {
         **dict.fromkeys(
-            ["secret/team/dbb", "secret/taem/db", "secrets/team/db", "secret/data/team/db", "secret/team/db/"], "secret/team/db"
+            ["secret/team/dbb", "secret/taem/db", "secrets/team/db", "secret/data/team/db", "secret/team/db/"],
+            "secret/team/db",
         ),
         "secret/team": "secret/team/",
         "secret/team/*": "secret/team/",
         "secret": "secret/",
         "sys/policies/acl/deplyo": POLICY,
     }
-    assert Run(server, list(meant)).found == {name: {"absent": f"did you mean {right}?"} for name, right in meant.items()}
+    assert Run(server, list(meant)).found == {
+        name: {"absent": f"did you mean {right}?"} for name, right in meant.items()
+    }
 
 
 def test_a_policy_that_has_expired_does_not_stop_the_others(server):

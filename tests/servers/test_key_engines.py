@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of PKI, SSH and transit mounts in the configuration, the drill, the diagnosis and a restore, with one real server."""
+"""Tests of PKI, SSH and transit mounts in the configuration, the drill, the diagnosis and a restore, with one real
+server.
+"""
 
 from __future__ import annotations
 
@@ -105,9 +107,15 @@ def test_a_write_names_the_role_fields_that_it_resets(server, said):
 
 def test_an_export_keeps_settings_that_were_turned_off(server, tmp_path):
     for path, more in (("pki/roles/web", {"key_usage": [], "not_before_duration": 0}), ("pki/config/auto-tidy", {})):
-        server.call(path, **{name: False for name, value in server.call(path, "GET").items() if isinstance(value, bool)}, **more)
+        server.call(
+            path, **{name: False for name, value in server.call(path, "GET").items() if isinstance(value, bool)}, **more
+        )
     server.call(
-        "ssh/roles/now", key_type="ca", allow_host_certificates=True, not_before_duration=0, allowed_user_key_lengths={"rsa": [4096]}
+        "ssh/roles/now",
+        key_type="ca",
+        allow_host_certificates=True,
+        not_before_duration=0,
+        allowed_user_key_lengths={"rsa": [4096]},
     )
     server.call("transit/config/keys", disable_upsert=True)
     paths = [
@@ -145,10 +153,19 @@ def test_the_drill_uses_keys_whatever_their_restrictions(server):
     server.call("pki/issuers/import/cert", pem_bundle=keyless["certificate"])
     keys = [{"type": kind} for kind in ("chacha20-poly1305", "ed25519", "ecdsa-p256", "rsa-2048")]
     if server.program != HOLDFAST:
-        keys += [{"derived": True, "convergent_encryption": True}, {"type": "ed25519", "derived": True}, {"type": "hmac", "key_size": 32}]
+        keys += [
+            {"derived": True, "convergent_encryption": True},
+            {"type": "ed25519", "derived": True},
+            {"type": "hmac", "key_size": 32},
+        ]
         server.call("transit/wrapping_key", "GET")
-        for kind, key in (("rsa-2048", rsa.generate_private_key(65537, 2048)), ("ecdsa-p256", ec.generate_private_key(ec.SECP256R1()))):
-            pem = key.public_key().public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
+        for kind, key in (
+            ("rsa-2048", rsa.generate_private_key(65537, 2048)),
+            ("ecdsa-p256", ec.generate_private_key(ec.SECP256R1())),
+        ):
+            pem = key.public_key().public_bytes(
+                serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
+            )
             server.call(f"transit/keys/{kind}/import", type=kind, public_key=pem.decode())
     for number, settings in enumerate(keys):
         server.call(f"transit/keys/k{number}", **settings)
@@ -183,7 +200,10 @@ def test_a_broken_ca_fails_the_drill(server, monkeypatch):
             raise ApiError("failed", 500, api.url, ["no key found"])
         return request(api, method, path, body)
 
-    for fault, text in ((with_other_key, "pki/issuer/root does not belong to its certificate"), (unable_to_sign, "ssh/.* cannot be used")):
+    for fault, text in (
+        (with_other_key, "pki/issuer/root does not belong to its certificate"),
+        (unable_to_sign, "ssh/.* cannot be used"),
+    ):
         monkeypatch.setattr(Api, "request", fault)
         with pytest.raises(RaftError, match=text):
             server.contents()
@@ -192,7 +212,9 @@ def test_a_broken_ca_fails_the_drill(server, monkeypatch):
 def test_status_warns_of_cas_and_crls_without_failing(server, monkeypatch):
     def status(rules):
         found = run_module(raft_info.main, server.options(token=server.token_with(rules)))
-        return {one["rule"]: one["cause"] for one in found["findings"] if one["severity"] == "warning"}, found["not_checked"]
+        return {one["rule"]: one["cause"] for one in found["findings"] if one["severity"] == "warning"}, found[
+            "not_checked"
+        ]
 
     server.call("sys/mounts/empty", type="pki")
     server.root("old", "24h")
@@ -210,7 +232,9 @@ def test_status_warns_of_cas_and_crls_without_failing(server, monkeypatch):
 def test_a_restore_names_what_it_undoes(server, said, tmp_path):
     def restore(check, **options):
         said.clear()
-        return run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap", state="restored", **options), check)
+        return run_module(
+            raft_snapshot.main, server.options(path=tmp_path / "a.snap", state="restored", **options), check
+        )
 
     serials = [server.call("pki/issue/web", common_name="a.example.com")["serial_number"] for _number in range(2)]
     server.call("pki/revoke", serial_number=serials[0])
@@ -229,7 +253,10 @@ def test_a_restore_names_what_it_undoes(server, said, tmp_path):
     server.call("ssh/config/ca", "DELETE")
     server.call("ssh/config/ca", key_type="ed25519")
     for check in (True, False):
-        assert serials[1] in restore(check, cluster_shares_file=server.keys, token=token, force=True)["undone_revocations"]["pki/"]
+        assert (
+            serials[1]
+            in restore(check, cluster_shares_file=server.keys, token=token, force=True)["undone_revocations"]["pki/"]
+        )
         for text in (
             "transit/: app loses versions 2 to 3, new loses all versions.",
             "later is lost",

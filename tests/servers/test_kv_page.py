@@ -28,7 +28,8 @@ def test_each_command_has_the_result_in_its_comment(program: str, tmp_path: path
             return subprocess.run([program, *arguments], env=environment, capture_output=True, text=True, check=False)
 
         assert run(enable).returncode == 0
-        until(lambda: server.request("GET", "secret/config").ok)  # OpenBao and Vault prepare a new mount in the background.
+        # OpenBao and Vault prepare a new mount in the background.
+        until(lambda: server.request("GET", "secret/config").ok)
         for line in lines:
             done, (word, _space, value) = run(line), line.partition("# ")[2].partition(" ")
             assert (done.returncode != 0) == (word == "fails"), f"{line}\n{done.stdout}{done.stderr}"

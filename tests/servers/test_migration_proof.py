@@ -29,7 +29,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import canary_token
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.openbao_fields import FIELDS
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
-from ansible_collections.holdfast.raft.plugins.modules import migration_canaries, migration_check, migration_proof, migration_target
+from ansible_collections.holdfast.raft.plugins.modules import (
+    migration_canaries,
+    migration_check,
+    migration_proof,
+    migration_target,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from tools import live_server
 from tools.generate import openbao_fields
@@ -38,8 +43,18 @@ RUN, VALUE = "move-1", "a-secret-value"
 POLICY = 'path "kv/data/app/*" { capabilities = ["read"] }\npath "old/+/b" { capabilities = ["list", "update"] }'
 Json = t.Dict[str, t.Any]
 SIGNER = ec.generate_private_key(ec.SECP256R1())
-PUBLIC_KEY = SIGNER.public_key().public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo).decode()
-JWT_ROLE = {"role_type": "jwt", "user_claim": "sub", "bound_audiences": ["ci"], "groups_claim": "groups", "token_ttl": "9h"}
+PUBLIC_KEY = (
+    SIGNER.public_key()
+    .public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
+    .decode()
+)
+JWT_ROLE = {
+    "role_type": "jwt",
+    "user_claim": "sub",
+    "bound_audiences": ["ci"],
+    "groups_claim": "groups",
+    "token_ttl": "9h",
+}
 KUBERNETES_ROLE = {"bound_service_account_names": "a", "bound_service_account_namespaces": "b", "audience": "ci"}
 
 
@@ -81,7 +96,9 @@ def fill_identity(server: SingleServer) -> dict[str, str]:
     accessor = enable_jwt(server)
     call(server, "sys/auth/kubernetes", {"type": "kubernetes"})
     call(
-        server, "auth/kubernetes/config", {"kubernetes_host": server.url, "kubernetes_ca_cert": certificate(), "disable_local_ca_jwt": True}
+        server,
+        "auth/kubernetes/config",
+        {"kubernetes_host": server.url, "kubernetes_ca_cert": certificate(), "disable_local_ca_jwt": True},
     )
     call(server, "auth/kubernetes/role/r", {**KUBERNETES_ROLE, "bound_cidrs": ["127.0.0.0/8"], "ttl": "1h"})
 
@@ -99,11 +116,18 @@ def fill_identity(server: SingleServer) -> dict[str, str]:
 
 def fill(server: SingleServer) -> dict[str, str]:
     """Store a little of everything that all products have, and return the names that the server chose."""
-    for path, body in (("mounts/kv", {"type": "kv-v2"}), ("mounts/old", {"type": "kv", "config": {"max_lease_ttl": "9h"}})):
+    for path, body in (
+        ("mounts/kv", {"type": "kv-v2"}),
+        ("mounts/old", {"type": "kv", "config": {"max_lease_ttl": "9h"}}),
+    ):
         call(server, f"sys/{path}", body)
     call(server, "sys/auth/approle", {"type": "approle"})
     call(server, "sys/auth/userpass", {"type": "userpass"})
-    call(server, "sys/auth/userpass/tune", {"user_lockout_config": {"lockout_threshold": "7"}, "listing_visibility": "unauth"})
+    call(
+        server,
+        "sys/auth/userpass/tune",
+        {"user_lockout_config": {"lockout_threshold": "7"}, "listing_visibility": "unauth"},
+    )
     call(server, "sys/audit/file", {"type": "file", "options": {"file_path": "discard"}})
     call(server, "sys/policies/acl/app", {"policy": POLICY})
     until(lambda: server.request("GET", "kv/config").ok)
@@ -112,24 +136,45 @@ def fill(server: SingleServer) -> dict[str, str]:
             call(server, f"kv/data/{name}", {"data": {"v": VALUE, "n": version, "empty": "", "pi": 3.14}})
     call(server, "kv/delete/app/gone", {"versions": [3]})
     call(server, "kv/destroy/app/gone", {"versions": [1]})
-    call(server, "kv/metadata/app/db", {"custom_metadata": {"owner": "x"}, "max_versions": 5, "delete_version_after": "99h"})
+    call(
+        server,
+        "kv/metadata/app/db",
+        {"custom_metadata": {"owner": "x"}, "max_versions": 5, "delete_version_after": "99h"},
+    )
     call(server, "kv/data/app/db", {"data": {"v": VALUE}})
     call(server, "kv/metadata/no-versions", {"cas_required": True})
     call(server, "old/a/b", {"v": VALUE})
     call(server, "cubbyhole/mine", {"v": VALUE})
-    call(server, "auth/approle/role/app", {"policies": "app", "secret_id_ttl": "9h", "secret_id_num_uses": 2, "period": "2h"})
-    call(server, "auth/userpass/users/bob", {"password": VALUE, "policies": "app", "ttl": "3h", "token_bound_cidrs": ["127.0.0.0/8"]})
+    call(
+        server,
+        "auth/approle/role/app",
+        {"policies": "app", "secret_id_ttl": "9h", "secret_id_num_uses": 2, "period": "2h"},
+    )
+    call(
+        server,
+        "auth/userpass/users/bob",
+        {"password": VALUE, "policies": "app", "ttl": "3h", "token_bound_cidrs": ["127.0.0.0/8"]},
+    )
     call(server, "auth/userpass/login/bob", {"password": VALUE})
     call(server, "auth/token/roles/ci", {"allowed_policies": ["app"], "orphan": True, "token_period": "5h"})
     call(server, "auth/token/create/ci", {})
-    secret_id = call(server, "auth/approle/role/app/secret-id", {"metadata": '{"a": "b"}', "cidr_list": "127.0.0.1/32"})["data"]
+    secret_id = call(
+        server, "auth/approle/role/app/secret-id", {"metadata": '{"a": "b"}', "cidr_list": "127.0.0.1/32"}
+    )["data"]
     role_id = call(server, "auth/approle/role/app/role-id", method="GET")["data"]["role_id"]
     login = call(server, "auth/approle/login", {"role_id": role_id, "secret_id": secret_id["secret_id"]})["auth"]
     call(server, "auth/token/renew-accessor", {"accessor": login["accessor"]})
-    token = call(server, "auth/token/create", {"policies": ["app"], "ttl": "9h", "num_uses": 1, "meta": {"a": "b"}})["auth"]
+    token = call(server, "auth/token/create", {"policies": ["app"], "ttl": "9h", "num_uses": 1, "meta": {"a": "b"}})[
+        "auth"
+    ]
     names = fill_identity(server)
     assert run_module(migration_canaries.main, server.options(run_id=RUN))["changed"]
-    return {**names, "secret_id": secret_id["secret_id_accessor"], "accessor": token["accessor"], "token": token["client_token"]}
+    return {
+        **names,
+        "secret_id": secret_id["secret_id_accessor"],
+        "accessor": token["accessor"],
+        "token": token["client_token"],
+    }
 
 
 def proof(server: SingleServer, state: str, path: pathlib.Path, **more: object) -> Json:
@@ -165,13 +210,23 @@ def check_each_change(server: SingleServer, path: pathlib.Path, report: Json | N
         ("kv/new", "only in the new", "kv/data/new", {"data": {}}),
         ("sys/policies/acl/app", "text", "sys/policies/acl/app", {"policy": POLICY.replace("read", "delete")}),
         ("auth/approle/role/app", "role_id", "auth/approle/role/app/role-id", {"role_id": "other"}),
-        (secret_id, "missing", "auth/approle/role/app/secret-id-accessor/destroy", {"secret_id_accessor": names["secret_id"]}),
+        (
+            secret_id,
+            "missing",
+            "auth/approle/role/app/secret-id-accessor/destroy",
+            {"secret_id_accessor": names["secret_id"]},
+        ),
         ("auth/userpass/users/bob", "token_policies", "auth/userpass/users/bob", {"token_policies": "admin"}),
         ("auth/token/roles/ci", "orphan", "auth/token/roles/ci", {"orphan": False}),
         ("auth/jwt/role/r", "bound_subject", "auth/jwt/role/r", {**JWT_ROLE, "bound_subject": "y"}),
         ("auth/kubernetes/role/r", "audience", "auth/kubernetes/role/r", {"audience": "other"}),
         (f"identity/entity/id/{names['idle']}", "disabled", f"identity/entity/id/{names['idle']}", {"disabled": False}),
-        (f"identity/group/id/{names['group']}", "metadata", f"identity/group/id/{names['group']}", {"metadata": {"a": "c"}}),
+        (
+            f"identity/group/id/{names['group']}",
+            "metadata",
+            f"identity/group/id/{names['group']}",
+            {"metadata": {"a": "c"}},
+        ),
         (names["accessor"], "missing", "auth/token/revoke-accessor", {"accessor": names["accessor"]}),
         ("old/", "max_lease_ttl", "sys/mounts/old/tune", {"max_lease_ttl": "8h"}),
         ("user", "cannot log in", f"auth/{canary_name(server)}-userpass/users/canary/password", {"password": "other"}),
@@ -244,7 +299,9 @@ def test_what_cannot_be_read_is_never_equal(server: SingleServer, tmp_path: path
     token = call(server, "auth/token/create", {"policies": ["prover"]})["auth"]["client_token"]
     proof(server, "recorded", tmp_path / "inventory", token=token)
     for denied in ("hidden/a", "hidden/"):
-        call(server, "sys/policies/acl/prover", {"policy": everything + f'path "{denied}" {{ capabilities = ["deny"] }}'})
+        call(
+            server, "sys/policies/acl/prover", {"policy": everything + f'path "{denied}" {{ capabilities = ["deny"] }}'}
+        )
         for state, name in (("recorded", "other"), ("compared", "inventory")):
             with pytest.raises(ModuleFailed, match=rf"{denied} cannot be read \(status 403"):
                 proof(server, state, tmp_path / name, token=token)
@@ -273,14 +330,18 @@ def test_the_check_names_what_openbao_does_not_declare(tmp_path: pathlib.Path) -
         used_vault.add_what_openbao_lacks(lambda path, **body: call(old, path, body), url)
         report = run_module(migration_check.main, old.options(to="openbao"))
         assert ({entry["name"] for entry in report["findings"]}, report["ok"]) == (used_vault.DECLARED, False)
-        assert run_module(migration_check.main, old.options(to="openbao", leave_behind=sorted(used_vault.DECLARED)))["ok"]
+        assert run_module(migration_check.main, old.options(to="openbao", leave_behind=sorted(used_vault.DECLARED)))[
+            "ok"
+        ]
 
 
 @pytest.mark.live
 @pytest.mark.gate
 @pytest.mark.skipif(product(LIVE) != "openbao", reason="only OpenBao can confirm its recorded fields")
 def test_the_recorded_fields_are_those_of_openbao(tmp_path: pathlib.Path) -> None:
-    with started(LIVE, tmp_path) as server, Reader(Client(server.url, Settings(token=server.token, given=(server.url,)))) as reader:
+    with started(LIVE, tmp_path) as server, Reader(
+        Client(server.url, Settings(token=server.token, given=(server.url,)))
+    ) as reader:
         assert openbao_fields.fields(reader) == FIELDS
         assert run_module(migration_target.main, server.options())["contents"] == []
         assert "holdfast-probe" not in server.request("GET", "sys/mounts").text + server.request("GET", "sys/auth").text
@@ -313,7 +374,9 @@ def test_vault_to_openbao(tmp_path: pathlib.Path) -> None:
         call(old, "sys/mounts/consul", {"type": "consul"})
         call(old, "sys/auth/github", {"type": "github"})
         staying = ["agent-registry/", "auth/github/", "consul/"]
-        report = run_module(migration_check.main, old.options(to="openbao", leave_behind=[*staying[1:], used_vault.NEEDS_A_DATABASE]))
+        report = run_module(
+            migration_check.main, old.options(to="openbao", leave_behind=[*staying[1:], used_vault.NEEDS_A_DATABASE])
+        )
         assert (report["refusals"], report["remove_after"]) == ([], staying)
         proof(old, "recorded", path)
         restore(new, old, old.request("GET", "sys/storage/raft/snapshot").content)
@@ -344,10 +407,16 @@ def test_the_traps_of_vault_to_openbao(tmp_path: pathlib.Path) -> None:
         "recoverer": '\ncapabilities = ["recover"]',
         "harmless": '# subscribe_event_types = ["*"]\ncapabilities = ["read", "patch"]',
     }
-    with SingleServer(found["vault"], tmp_path / "old", settings={"plugin_directory": str(plugins), "max_lease_ttl": "999h"}) as old:
+    with SingleServer(
+        found["vault"], tmp_path / "old", settings={"plugin_directory": str(plugins), "max_lease_ttl": "999h"}
+    ) as old:
         call(old, "sys/plugins/catalog/secret/mine", {"command": "mine", "sha256": "0" * 64})
         call(old, "sys/mounts/db", {"type": "database"})
-        mssql = {"plugin_name": "mssql-database-plugin", "connection_url": "sqlserver://127.0.0.1:1", "verify_connection": False}
+        mssql = {
+            "plugin_name": "mssql-database-plugin",
+            "connection_url": "sqlserver://127.0.0.1:1",
+            "verify_connection": False,
+        }
         call(old, "db/config/ms", mssql)
         for name, rule in rules.items():
             call(old, f"sys/policies/acl/{name}", {"policy": f'path "a" {{\n{rule}\n}}'})
@@ -359,11 +428,15 @@ def test_the_traps_of_vault_to_openbao(tmp_path: pathlib.Path) -> None:
     with started(found["openbao"], tmp_path / "new") as new:
         for name, rule in rules.items():
             parses = new.request("POST", f"sys/policies/acl/{name}", {"policy": f'path "a" {{\n{rule}\n}}'}).ok
-            assert parses != any(f"policy {name} has" in refusal and "line 3" in refusal for refusal in report["refusals"]), name
+            assert parses != any(
+                f"policy {name} has" in refusal and "line 3" in refusal for refusal in report["refusals"]
+            ), name
 
 
 @pytest.mark.gate
-@pytest.mark.parametrize("direction", ["vault-holdfast", "openbao-holdfast", "holdfast-vault", "holdfast-openbao", "openbao-vault"])
+@pytest.mark.parametrize(
+    "direction", ["vault-holdfast", "openbao-holdfast", "holdfast-vault", "holdfast-openbao", "openbao-vault"]
+)
 def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
     source, target = direction.split("-")
     path, before, after = (tmp_path / name for name in ("inventory", "before.snap", "after.snap"))
@@ -375,7 +448,19 @@ def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
         before.write_bytes(old.request("GET", "sys/storage/raft/snapshot").content)
         tokens = [canary_token(old.token, RUN), names["token"], names["jwt_token"]]
         keys = json.dumps({**json.loads(old.keys.read_text()), "tokens": tokens})
-        command = [HOLDFAST, "operator", "raft", "snapshot", "convert", str(before), str(after), "--to", target, "--format", "json"]
+        command = [
+            HOLDFAST,
+            "operator",
+            "raft",
+            "snapshot",
+            "convert",
+            str(before),
+            str(after),
+            "--to",
+            target,
+            "--format",
+            "json",
+        ]
         command += ["--leave-behind=ssh/"] * ("holdfast" not in direction)  # Vault cannot read OpenBao's CA.
         done = subprocess.run(command, input=keys, capture_output=True, text=True, check=False, timeout=120)
         assert not done.returncode, done.stderr
@@ -384,6 +469,8 @@ def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
         call(new, "auth/jwt/role/r", {**JWT_ROLE, "bound_subject": "job"})
         # A renewal must not take the entity out of its external group.
         renewed = call(new, "auth/token/renew", {"token": names["jwt_token"]})["auth"]
-        assert call(new, "auth/token/lookup-accessor", {"accessor": renewed["accessor"]})["data"]["identity_policies"] == ["app"]
+        assert call(new, "auth/token/lookup-accessor", {"accessor": renewed["accessor"]})["data"][
+            "identity_policies"
+        ] == ["app"]
         login = jwt_login(new)
         assert (login["entity_id"], login["identity_policies"]) == (names["entity"], ["app"])

@@ -52,7 +52,12 @@ def canaries(server, state, check=False):
 
 def test_every_kind_of_loss_is_a_difference(server, proof, tmp_path):
     call = server.call
-    for path in ("one/lost", "one/deep/er/a%20b", "holdfast/snapshot", *(f"two/data/{name}" for name in ("a", "a", "b/c", "d", "gone"))):
+    for path in (
+        "one/lost",
+        "one/deep/er/a%20b",
+        "holdfast/snapshot",
+        *(f"two/data/{name}" for name in ("a", "a", "b/c", "d", "gone")),
+    ):
         call(path, data={"v": VALUE})
     call("two/data/gone", "DELETE")
     call("two/destroy/a", versions=[2])
@@ -70,7 +75,11 @@ def test_every_kind_of_loss_is_a_difference(server, proof, tmp_path):
     call("holdfast/snapshot", begun=1)
     call("sys/audit/added", type="file", options={"file_path": str(tmp_path / "added.log")})
     equal = proof("compared")
-    assert (problems(equal), equal["counts"]["secret"], equal["not_compared"]) == ({}, 6, {"added by the configuration": 1})
+    assert (problems(equal), equal["counts"]["secret"], equal["not_compared"]) == (
+        {},
+        6,
+        {"added by the configuration": 1},
+    )
 
     changes = {
         "one/lost": ("is missing", "one/lost", "DELETE", {}),
@@ -93,7 +102,12 @@ def test_every_kind_of_loss_is_a_difference(server, proof, tmp_path):
         "auth/token/roles/job": ("orphan", "auth/token/roles/job", "POST", {"orphan": False}),
         revoked: ("is missing", "auth/token/revoke-accessor", "POST", {"accessor": revoked}),
         f"identity/entity/id/{entity}": ("policies", f"identity/entity/id/{entity}", "POST", {"policies": ["admin"]}),
-        f"identity/group/id/{group}": ("member_entity_ids", f"identity/group/id/{group}", "POST", {"member_entity_ids": []}),
+        f"identity/group/id/{group}": (
+            "member_entity_ids",
+            f"identity/group/id/{group}",
+            "POST",
+            {"member_entity_ids": []},
+        ),
         "sys/audit/lost/": ("is missing", "sys/audit/lost", "DELETE", {}),
     }
     for _problem, path, method, body in changes.values():
@@ -114,7 +128,9 @@ def test_a_token_that_gains_a_capability_is_a_difference(server, proof):
     server.call(f"{POLICIES}/replaced", policy='path "one/other" { capabilities = ["read"] }')
     assert problems(proof("compared", report={"replaced_policies": ["replaced"]})) == {}
     server.call(f"{POLICIES}/replaced", policy='path "one/shared" { capabilities = ["delete"] }')
-    assert problems(proof("compared", report={"replaced_policies": ["replaced"]})) == {accessor: "differs in capabilities from fixed"}
+    assert problems(proof("compared", report={"replaced_policies": ["replaced"]})) == {
+        accessor: "differs in capabilities from fixed"
+    }
 
 
 def test_only_an_accepted_mount_may_stay_behind(server, proof):
@@ -125,7 +141,9 @@ def test_only_an_accepted_mount_may_stay_behind(server, proof):
     assert "left/" not in run_module(migration_target.main, server.options(remove=["left/"]))["contents"]
     server.call("left-too/a", "DELETE")
     for accepted, lost in ((True, {"left-too/a"}), (False, {"left/", "left/a", "left-too/a"})):
-        assert set(problems(proof("compared", report={"left_behind": [{"name": "left/", "accepted": accepted}]}))) == lost
+        assert (
+            set(problems(proof("compared", report={"left_behind": [{"name": "left/", "accepted": accepted}]}))) == lost
+        )
 
 
 def test_a_path_that_was_accepted_as_unusable_is_no_difference(server, proof, monkeypatch):
@@ -161,9 +179,17 @@ def test_an_inventory_fits_only_its_own_run(proof):
 )
 def test_a_token_that_could_miss_something_records_nothing(server, proof, tmp_path, denied, token, message):
     server.call("two/data/hidden", data={"v": "1"})
-    rules = f'path "*" {{ capabilities = ["read", "list", "update", "sudo"] }} path "{denied}" {{ capabilities = ["deny"] }}'
+    rules = (
+        f'path "*" {{ capabilities = ["read", "list", "update", "sudo"] }} path "{denied}" {{ capabilities = ["deny"] '
+        "}"
+    )
     server.call(f"{POLICIES}/mover", policy=rules)
-    assert message in proof("recorded", token=server.call("auth/token/create", policies=["mover"], **token)["auth"]["client_token"])["msg"]
+    assert (
+        message
+        in proof(
+            "recorded", token=server.call("auth/token/create", policies=["mover"], **token)["auth"]["client_token"]
+        )["msg"]
+    )
     assert not (tmp_path / "inventory").exists()
 
 
@@ -181,7 +207,11 @@ def test_the_canaries_show_broken_logins_and_leave_nothing_behind(server, proof,
     assert (problems(equal), equal["counts"]["canary"]) == ({}, 3)
 
     def faults(**options):
-        return {entry["name"]: entry["problem"] for entry in proof("compared", **options)["differences"] if entry["kind"] == "canary"}
+        return {
+            entry["name"]: entry["problem"]
+            for entry in proof("compared", **options)["differences"]
+            if entry["kind"] == "canary"
+        }
 
     user = f"auth/{name}-userpass/users/canary"
     server.call(f"{user}/password", password="another")
@@ -192,7 +222,9 @@ def test_the_canaries_show_broken_logins_and_leave_nothing_behind(server, proof,
         ([f"{name}/data/open", "sys/mounts"], "may read sys/mounts"),
         (["nothing"], "cannot read its secret (status 403)"),
     ):
-        server.call(f"{POLICIES}/{name}", policy=json.dumps({"path": {path: {"capabilities": ["read"]} for path in paths}}))
+        server.call(
+            f"{POLICIES}/{name}", policy=json.dumps({"path": {path: {"capabilities": ["read"]} for path in paths}})
+        )
         assert faults(report=report) == {"token": fault, "AppRole": fault}
     server.call(f"{POLICIES}/{name}", policy=RULES.replace("one/a", f"{name}/data/open"))
     server.call(f"{name}/data/open", data={"value": "another"})

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The scheduled snapshot job with real servers, the real rclone and a real S3 server. The scenario `backups` covers its timer."""
+"""The scheduled snapshot job with real servers, the real rclone and a real S3 server.
+
+The scenario `backups` covers its timer.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,8 @@ from tools import live_server
 from tools.local_cluster import free_base
 
 pytestmark = [pytest.mark.slow, needs_rclone]
-any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])  # The product makes no difference.
+# The product makes no difference.
+any_product = pytest.mark.parametrize("server", [HOLDFAST], indirect=True, ids=["holdfast"])
 
 
 @pytest.fixture(scope="module", params=PRODUCTS)
@@ -69,7 +73,9 @@ def wrap_rclone(job: ScheduledJob, script: str) -> None:
     """Put a shell script in front of rclone. In it, `real` runs rclone, and `last` is the last argument."""
     wrapper = job.home / "bin" / "rclone"
     wrapper.parent.mkdir(exist_ok=True)
-    wrapper.write_text(f'#!/bin/sh\nreal() {{ {shlex.quote(str(shutil.which("rclone")))} "$@"; }}\nfor last; do :; done\n{script}\n')
+    wrapper.write_text(
+        f'#!/bin/sh\nreal() {{ {shlex.quote(str(shutil.which("rclone")))} "$@"; }}\nfor last; do :; done\n{script}\n'
+    )
     wrapper.chmod(0o755)
     job.path = f"{wrapper.parent}:{os.environ['PATH']}"
 
@@ -90,7 +96,10 @@ def test_one_snapshot_per_interval_and_only_our_own_are_deleted(job: ScheduledJo
     first = job.record
     assert (first.every, first.begun, first.error) == (3600, first.stored, "")
     subprocess.run(["sha256sum", "--check", f"{first.file}.sha256"], cwd=store, check=True, capture_output=True)
-    assert f'_stored_timestamp_seconds{{cluster="holdfast"}} {first.stored}\n' in (job.home / "state" / "metrics.prom").read_text()
+    assert (
+        f'_stored_timestamp_seconds{{cluster="holdfast"}} {first.stored}\n'
+        in (job.home / "state" / "metrics.prom").read_text()
+    )
 
     job.server.request("DELETE", "holdfast/snapshot")  # A restore brings back an older record.
     assert job.run() == ""
@@ -108,11 +117,16 @@ def test_one_snapshot_per_interval_and_only_our_own_are_deleted(job: ScheduledJo
         ('real "$@"; [ "$1" = copyto ] && truncate -s 100 "$last"; true', "differs from what was uploaded"),
         ('[ "$1" = copyto ] && exit 0; real "$@" || true', "differs from what was uploaded"),
         ('[ "$1" = copyto ] && { echo half > "$last"; echo no space left >&2; exit 1; }; real "$@"', "no space left"),
-        ('[ "$1" = copyto ] && { echo half > "$last"; kill $PPID; exec sleep 60; }; real "$@"', "stopped before it had finished"),
+        (
+            '[ "$1" = copyto ] && { echo half > "$last"; kill $PPID; exec sleep 60; }; real "$@"',
+            "stopped before it had finished",
+        ),
     ],
     ids=["cut", "lost", "full", "stopped"],
 )
-def test_a_failed_upload_deletes_nothing_and_is_repeated(job: ScheduledJob, store: pathlib.Path, script: str, message: str) -> None:
+def test_a_failed_upload_deletes_nothing_and_is_repeated(
+    job: ScheduledJob, store: pathlib.Path, script: str, message: str
+) -> None:
     job.run()
     before, good = contents(store), job.record
     wrap_rclone(job, script)
@@ -127,7 +141,9 @@ def test_a_failed_upload_deletes_nothing_and_is_repeated(job: ScheduledJob, stor
 
 @any_product
 def test_a_snapshot_that_another_leader_stores_meanwhile_wins(job: ScheduledJob, store: pathlib.Path) -> None:
-    other = SnapshotName.new("holdfast", job.server.request("GET", "sys/seal-status").json()["cluster_id"], time.time()).file
+    other = SnapshotName.new(
+        "holdfast", job.server.request("GET", "sys/seal-status").json()["cluster_id"], time.time()
+    ).file
     wrap_rclone(job, f'[ "$1" = copyto ] && touch {store}/{other} {store}/{other}.sha256; real "$@"')
     assert "another leader" in job.run()
     assert set(contents(store)) == {other, f"{other}.sha256"}
@@ -142,7 +158,9 @@ def test_a_full_disk_is_reported_in_the_record(job: ScheduledJob) -> None:
 
 
 @any_product
-def test_a_snapshot_is_stored_although_the_token_cannot_be_renewed(job: ScheduledJob, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_snapshot_is_stored_although_the_token_cannot_be_renewed(
+    job: ScheduledJob, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A renewal is a write, which a cluster with full disks refuses."""
     real = api.Api.request
 
@@ -159,14 +177,18 @@ def test_a_snapshot_is_stored_although_the_token_cannot_be_renewed(job: Schedule
 
 @any_product
 def test_a_time_from_a_wrong_clock_does_not_stay_in_the_metric(job: ScheduledJob) -> None:
-    job.server.request("PUT", "holdfast/snapshot", {"every": 3600, "stored": int(time.time()) + 86400}).raise_for_status()
+    job.server.request(
+        "PUT", "holdfast/snapshot", {"every": 3600, "stored": int(time.time()) + 86400}
+    ).raise_for_status()
     wrap_rclone(job, "exit 1")
     job.run(fails=True)
     assert '_stored_timestamp_seconds{cluster="holdfast"} 0\n' in (job.home / "state" / "metrics.prom").read_text()
 
 
 @any_product
-def test_a_name_from_a_clock_that_was_ahead_does_not_displace_the_last_snapshot(job: ScheduledJob, store: pathlib.Path) -> None:
+def test_a_name_from_a_clock_that_was_ahead_does_not_displace_the_last_snapshot(
+    job: ScheduledJob, store: pathlib.Path
+) -> None:
     job.run()
     last = SnapshotName.parse(job.record.file)
     for ending in ("", ".sha256"):
@@ -179,7 +201,12 @@ def test_the_token_may_do_nothing_else(job: ScheduledJob) -> None:
     client = Api(job.server.url, job.token)
     token = client.request("GET", "auth/token/lookup-self").json()["data"]
     assert (token["policies"], token["orphan"], token["period"]) == (["holdfast-snapshot"], True, 768 * 3600)
-    for method, path in (("GET", "sys/mounts"), ("PUT", "sys/storage/raft/snapshot"), ("PUT", "holdfast/x"), ("PUT", "cubbyhole/x")):
+    for method, path in (
+        ("GET", "sys/mounts"),
+        ("PUT", "sys/storage/raft/snapshot"),
+        ("PUT", "holdfast/x"),
+        ("PUT", "cubbyhole/x"),
+    ):
         assert client.request(method, path, {"a": "b"}).status_code == 403
     assert client.request("PUT", "auth/token/renew-self", {}).ok
     assert client.request("PUT", "auth/token/revoke-self", {}).ok
@@ -220,7 +247,9 @@ def test_snapshots_reach_s3_and_a_wrong_key_is_reported(job: ScheduledJob, endpo
 @any_product
 def test_a_users_own_mount_at_the_path_of_the_record_causes_a_warning(job: ScheduledJob) -> None:
     def is_users() -> bool:
-        return snapshot_token.is_users_mount(Client(job.server.url, Settings(token=job.server.token, given=(job.server.url,))))
+        return snapshot_token.is_users_mount(
+            Client(job.server.url, Settings(token=job.server.token, given=(job.server.url,)))
+        )
 
     job.run()
     assert not is_users()

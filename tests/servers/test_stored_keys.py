@@ -36,7 +36,9 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAME
 
 
 def live(*values: object) -> list[t.Any]:
-    return [pytest.param(LIVE, *values, marks=pytest.mark.live, id="-".join(["live", *map(str, values)]))] if LIVE else []
+    return (
+        [pytest.param(LIVE, *values, marks=pytest.mark.live, id="-".join(["live", *map(str, values)]))] if LIVE else []
+    )
 
 
 SEALS = [
@@ -53,7 +55,8 @@ def started(program: str, seal: str, home: pathlib.Path) -> t.Iterator[SingleSer
         block: dict[str, t.Any] | None = {"static": {}} if seal == "static" else None
         if seal == "transit":
             block = {"transit": stack.enter_context(transit_seal(LIVE, home / "transit"))}
-        # Vault 2.0.1 can deadlock if autopilot updates its state just as a restore stops it. A single server needs no updates.
+        # Vault 2.0.1 can deadlock if autopilot updates its state just as a restore stops it. A single server needs no
+        # updates.
         raft = {"path": str(home / "data"), "node_id": "n1", "performance_multiplier": "1"}
         raft.update(autopilot_update_interval="1h", autopilot_reconcile_interval="2h")
         settings = {"storage": {"raft": raft}} if program.endswith("vault") else {}
@@ -74,7 +77,9 @@ def rekey(server: SingleServer, shares_file: pathlib.Path, **more: object) -> pa
 def test_a_snapshot_from_before_a_rekey_needs_its_keys(program: str, seal: str, tmp_path: pathlib.Path) -> None:
     with started(program, seal, tmp_path) as server:
         snapshot, retired = tmp_path / "before.snap", server.shares()
-        restore = server.options(path=snapshot, state="restored", **({"seal_key_file": server.seal_key} if seal == "static" else {}))
+        restore = server.options(
+            path=snapshot, state="restored", **({"seal_key_file": server.seal_key} if seal == "static" else {})
+        )
         run_module(raft_snapshot.main, server.options(path=snapshot))
         assert not run_module(raft_snapshot.main, restore)["retired_keys"], "without a rekey, no keys are needed"
         old = rekey(server, server.keys)
@@ -104,7 +109,9 @@ def test_the_static_seal_key_is_proven(program: str, tmp_path: pathlib.Path) -> 
         assert proofs(server, partial, seal_key_file=tmp_path / "missing") == ("unproven", "unproven")
         run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap"))
         with pytest.raises(ModuleFailed, match=r"does not open .*, which was sealed with the key one"):
-            run_module(raft_snapshot.main, {"path": str(tmp_path / "a.snap"), "state": "checked", "seal_key_file": str(other)})
+            run_module(
+                raft_snapshot.main, {"path": str(tmp_path / "a.snap"), "state": "checked", "seal_key_file": str(other)}
+            )
 
 
 @pytest.mark.parametrize("program", PRODUCTS[:1] if IS_VAULT else PRODUCTS)
@@ -124,7 +131,9 @@ def test_verifying_keys_does_not_count_as_a_backup(tmp_path: pathlib.Path) -> No
 
     def saved() -> float:
         return float(
-            server.request("GET", "sys/metrics?format=prometheus").text.split("\nholdfast_snapshot_saved_timestamp_seconds ")[1].split()[0]
+            server.request("GET", "sys/metrics?format=prometheus")
+            .text.split("\nholdfast_snapshot_saved_timestamp_seconds ")[1]
+            .split()[0]
         )
 
     with SingleServer(HOLDFAST, tmp_path) as server:
@@ -157,7 +166,8 @@ def test_each_product_is_identified_correctly(program: str, tmp_path: pathlib.Pa
         if kind.name != "OpenBao":
             with pytest.raises(ModuleFailed, match=r"is a snapshot of OpenBao.*Nothing was sent"):
                 run_module(
-                    raft_snapshot.main, server.options(path=FIXTURES / "openbao-2.6.2.snap", state="restored", force=True, take_over=True)
+                    raft_snapshot.main,
+                    server.options(path=FIXTURES / "openbao-2.6.2.snap", state="restored", force=True, take_over=True),
                 )
         if kind.name != "holdfast":
             with SingleServer(HOLDFAST, tmp_path / "holdfast") as ours:
@@ -170,7 +180,10 @@ def test_each_product_is_identified_correctly(program: str, tmp_path: pathlib.Pa
 def test_a_rekey_writes_through_a_link_and_keeps_the_printed_text(tmp_path: pathlib.Path) -> None:
     with SingleServer(HOLDFAST, tmp_path) as server:
         real, link = tmp_path / "safe.txt", tmp_path / "link"
-        real.write_text("".join(f"Unseal Key {number}: {share}\n" for number, share in enumerate(server.shares(), 1)) + "\nAsk Eva.\n")
+        real.write_text(
+            "".join(f"Unseal Key {number}: {share}\n" for number, share in enumerate(server.shares(), 1))
+            + "\nAsk Eva.\n"
+        )
         real.chmod(0o640)
         link.symlink_to(real)
         rekey(server, link, secret_shares=5, secret_threshold=4)
@@ -204,14 +217,19 @@ def test_the_playbooks_name_the_keys_and_prove_them(tmp_path: pathlib.Path) -> N
 
 @pytest.mark.slow
 @pytest.mark.parametrize("program", PRODUCTS)
-def test_a_key_file_encrypted_with_ansible_vault_works(program: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_key_file_encrypted_with_ansible_vault_works(
+    program: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with started(program, "shamir", tmp_path) as server:
         shares, plain = server.shares(), tmp_path / "plain.json"
         plain.write_text(json.dumps(json.loads(server.keys.read_text())))
         (tmp_path / "password").write_text("blue kettle")
         password = f"--vault-password-file={tmp_path / 'password'}"
         subprocess.run(
-            [PROGRAMS / "ansible-vault", "encrypt", password, server.keys], check=True, stdin=subprocess.DEVNULL, capture_output=True
+            [PROGRAMS / "ansible-vault", "encrypt", password, server.keys],
+            check=True,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
         )
         encrypted = server.keys.read_bytes()
         server.request("PUT", "sys/seal").raise_for_status()
@@ -237,7 +255,9 @@ def test_a_key_file_encrypted_with_ansible_vault_works(program: str, tmp_path: p
 
 
 @pytest.mark.parametrize(("seal", "stays_sealed"), [("shamir", False), ("static", True)])
-def test_a_seal_migration_may_end_just_before_the_keys_are_submitted(seal: str, stays_sealed: bool, tmp_path: pathlib.Path) -> None:
+def test_a_seal_migration_may_end_just_before_the_keys_are_submitted(
+    seal: str, stays_sealed: bool, tmp_path: pathlib.Path
+) -> None:
     with started(HOLDFAST, seal, tmp_path) as server:
         server.request("PUT", "sys/seal")
         client = Client(server.url, Settings(token=server.token, given=(server.url,)))
@@ -246,7 +266,9 @@ def test_a_seal_migration_may_end_just_before_the_keys_are_submitted(seal: str, 
         assert read_node(client).sealed is stays_sealed
 
 
-def test_an_interrupted_rekey_resumes_from_encrypted_files(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_interrupted_rekey_resumes_from_encrypted_files(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     vault = VaultLib([("default", VaultSecret(b"blue kettle"))])
     monkeypatch.setattr(_secret_files, "cipher", VaultCipher(vault))
     store = KeyLocation.store

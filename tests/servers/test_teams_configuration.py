@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the configurations that teams have, and of their export, on holdfast and on the OpenBao or Vault that BAO_BIN names."""
+"""Tests of the configurations that teams have, and of their export, on holdfast and on the OpenBao or Vault that
+BAO_BIN names.
+"""
 
 from __future__ import annotations
 
@@ -23,17 +25,33 @@ Entries = list[dict[str, t.Any]]
 NOWHERE = used_vault.NOWHERE
 TEMPLATE = "{{identity.entity.aliases.JWT.name}}"
 DATABASE = {"plugin_name": "postgresql-database-plugin", "verify_connection": False}
-# Entries that a server does not return as they are written, by the table and type of their mount. Each has its path below the mount,
-# its data, and a change of that data. All products have the first types.
+# Entries that a server does not return as they are written, by the table and type of their mount. Each has its path
+# below the mount, its data, and a change of that data. All products have the first types.
 SHARED: dict[str, list[tuple[str, dict[str, t.Any], dict[str, t.Any]]]] = {
-    "auth/approle": [("role/a", {"bound_cidr_list": "10.0.0.0/8", "role_name": "a"}, {"bound_cidr_list": "192.0.2.0/24"})],
-    "auth/userpass": [("users/a", {"username": "a", "token_policies": "B, a"}, {"token_policies": "c"})],
-    "auth/jwt": [("role/a", {"name": "a", "role_type": "jwt", "user_claim": "sub", "bound_subject": "s"}, {"bound_subject": "t"})],
-    "auth/oidc": [("role/a", {"name": "a", "user_claim": "sub", "allowed_redirect_uris": "http://localhost/a"}, {"user_claim": "email"})],
-    "auth/kubernetes": [
-        ("role/a", {"name": "a", "bound_service_account_names": "a", "bound_service_account_namespaces": "b", "audience": "c"}, {"ttl": 5})
+    "auth/approle": [
+        ("role/a", {"bound_cidr_list": "10.0.0.0/8", "role_name": "a"}, {"bound_cidr_list": "192.0.2.0/24"})
     ],
-    "mounts/kv-v2": [("metadata/a", {"custom_metadata": {"privileged": True}}, {"custom_metadata": {"privileged": False}})],
+    "auth/userpass": [("users/a", {"username": "a", "token_policies": "B, a"}, {"token_policies": "c"})],
+    "auth/jwt": [
+        ("role/a", {"name": "a", "role_type": "jwt", "user_claim": "sub", "bound_subject": "s"}, {"bound_subject": "t"})
+    ],
+    "auth/oidc": [
+        (
+            "role/a",
+            {"name": "a", "user_claim": "sub", "allowed_redirect_uris": "http://localhost/a"},
+            {"user_claim": "email"},
+        )
+    ],
+    "auth/kubernetes": [
+        (
+            "role/a",
+            {"name": "a", "bound_service_account_names": "a", "bound_service_account_namespaces": "b", "audience": "c"},
+            {"ttl": 5},
+        )
+    ],
+    "mounts/kv-v2": [
+        ("metadata/a", {"custom_metadata": {"privileged": True}}, {"custom_metadata": {"privileged": False}})
+    ],
 }
 OTHERS: dict[str, list[tuple[str, dict[str, t.Any], dict[str, t.Any]]]] = {
     "auth/ldap": [
@@ -46,7 +64,11 @@ OTHERS: dict[str, list[tuple[str, dict[str, t.Any], dict[str, t.Any]]]] = {
     "mounts/database": [
         (
             "config/a",
-            {**DATABASE, "connection_url": f"postgresql://vault:{PASSWORD}@{NOWHERE}/a", "root_rotation_statements": ["SELECT 1"]},
+            {
+                **DATABASE,
+                "connection_url": f"postgresql://vault:{PASSWORD}@{NOWHERE}/a",
+                "root_rotation_statements": ["SELECT 1"],
+            },
             {"connection_url": f"postgresql://vault:another-password@{NOWHERE}/a"},
         ),
         (
@@ -56,20 +78,40 @@ OTHERS: dict[str, list[tuple[str, dict[str, t.Any], dict[str, t.Any]]]] = {
         ),
     ],
     "mounts/kubernetes": [
-        ("roles/a", {"allowed_kubernetes_namespaces": "A", "generated_role_rules": "rules: []"}, {"token_max_ttl": "1h"})
+        (
+            "roles/a",
+            {"allowed_kubernetes_namespaces": "A", "generated_role_rules": "rules: []"},
+            {"token_max_ttl": "1h"},
+        )
     ],
     "mounts/ldap": [
-        ("role/a", {"creation_ldif": "ZG46IGNuPWEKb2JqZWN0Q2xhc3M6IGE=", "deletion_ldif": "dn: cn=a\nchangetype: delete"}, {"max_ttl": 5})
+        (
+            "role/a",
+            {"creation_ldif": "ZG46IGNuPWEKb2JqZWN0Q2xhc3M6IGE=", "deletion_ldif": "dn: cn=a\nchangetype: delete"},
+            {"max_ttl": 5},
+        )
     ],
     "mounts/pki": [("roles/a", {"key_type": "ec", "key_bits": 0, "name": "a"}, {"key_type": "rsa"})],
     "mounts/rabbitmq": [
-        ("config/connection", {"connection_uri": f"http://{NOWHERE}", "username": "a", "verify_connection": False}, {"username": "b"})
+        (
+            "config/connection",
+            {"connection_uri": f"http://{NOWHERE}", "username": "a", "verify_connection": False},
+            {"username": "b"},
+        )
     ],
     "mounts/ssh": [
-        ("roles/a", {"key_type": "ca", "allow_user_certificates": True, "default_extensions": [{"permit-pty": ""}]}, {"ttl": 60})
+        (
+            "roles/a",
+            {"key_type": "ca", "allow_user_certificates": True, "default_extensions": [{"permit-pty": ""}]},
+            {"ttl": 60},
+        )
     ],
     "mounts/totp": [
-        ("keys/a", {"url": "otpauth://totp/a:b?secret=JBSWY3DPEHPK3PXP"}, {"url": "otpauth://totp/a:b?secret=KRSXG5CTMVRXEZLU"})
+        (
+            "keys/a",
+            {"url": "otpauth://totp/a:b?secret=JBSWY3DPEHPK3PXP"},
+            {"url": "otpauth://totp/a:b?secret=KRSXG5CTMVRXEZLU"},
+        )
     ],
     "mounts/transit": [("keys/a", {"name": "a", "type": "aes256-gcm96"}, {})],
 }
@@ -100,7 +142,9 @@ def test_an_entry_settles_in_every_type_of_mount_and_its_change_is_noticed(serve
     result = settles(server, *mounts, *first, person)
     assert PASSWORD not in json.dumps([result, read(server, "holdfast-config/record")])
     assert settles(server, *changed)["written"] == [one["path"] for one in changed]
-    assert settles(server, *first, person)["written"] == [one["path"] for one in changed if one not in leftovers(first, changed)]
+    assert settles(server, *first, person)["written"] == [
+        one["path"] for one in changed if one not in leftovers(first, changed)
+    ]
 
 
 def leftovers(first: Entries, changed: Entries) -> Entries:
@@ -120,14 +164,21 @@ def test_a_change_on_the_server_is_undone_also_in_a_renamed_field(server: Single
 
 
 def test_two_entries_that_undo_each_other_fail(server: SingleServer) -> None:
-    role, part = entry("auth/undo/role/a", token_policies=["a"]), entry("auth/undo/role/a/policies", token_policies=["b"])
+    role, part = (
+        entry("auth/undo/role/a", token_policies=["a"]),
+        entry("auth/undo/role/a/policies", token_policies=["b"]),
+    )
     with pytest.raises(ModuleFailed, match="did not store it as written"):
         apply(server, entry("sys/auth/undo", type="approle"), role, part)
 
 
 @pytest.mark.parametrize(
     "data",
-    [{"bound_cidr_list": "10.0.0.0/8", "secret_id_bound_cidrs": []}, {"policies": ["a"], "token_policies": ["b"]}, {"token_period": None}],
+    [
+        {"bound_cidr_list": "10.0.0.0/8", "secret_id_bound_cidrs": []},
+        {"policies": ["a"], "token_policies": ["b"]},
+        {"token_period": None},
+    ],
 )
 def test_a_field_that_the_server_ignores_fails(server: SingleServer, data: dict[str, t.Any]) -> None:
     apply(server, entry("sys/auth/ignoring", type="approle"), entry("auth/ignoring/role/a", token_period="1h"))
@@ -154,7 +205,10 @@ def test_a_policy_names_an_auth_method_by_its_path(server: SingleServer, warning
     mount, policy = loaded(block)
     for _run in range(2):  # The second mount has another accessor.
         settles(server, mount, policy)
-        assert f"aliases.{read(server, 'sys/auth')['kubernetes/']['accessor']}.metadata" in read(server, policy["path"])["policy"]
+        assert (
+            f"aliases.{read(server, 'sys/auth')['kubernetes/']['accessor']}.metadata"
+            in read(server, policy["path"])["policy"]
+        )
         settles(server, absent(mount["path"]), allow_unmount=True)
     with pytest.raises(ModuleFailed, match="auth/kubernetes, which is no auth method"):
         apply(server, policy)
@@ -185,7 +239,9 @@ def test_a_limit_in_the_wrong_place_is_refused(server: SingleServer, wrong: obje
 
 def test_only_named_entries_are_sent_again_and_no_password_shows(server: SingleServer) -> None:
     def users(password: str) -> Entries:
-        return [entry(f"auth/named/users/{name}", {"password": password}, token_policies=[name]) for name in ("ann", "bob")]
+        return [
+            entry(f"auth/named/users/{name}", {"password": password}, token_policies=[name]) for name in ("ann", "bob")
+        ]
 
     assert "***" not in json.dumps(settles(server, entry("sys/auth/named", type="userpass"), *users("ann")))
     assert apply(server, *users(PASSWORD), resend=["/auth/named/users/ann"])["written"] == ["auth/named/users/ann"]
@@ -200,8 +256,14 @@ def test_only_named_entries_are_sent_again_and_no_password_shows(server: SingleS
 @pytest.mark.parametrize(
     ("wanted", "message"),
     [
-        (entry("sys/policies/acl/other", policy=RULES), "no policy of this token allows to read sys/policies/acl/other"),
-        (entry("auth/token/roles/new", orphan=True), "no policy of this token allows to create or update auth/token/roles/new"),
+        (
+            entry("sys/policies/acl/other", policy=RULES),
+            "no policy of this token allows to read sys/policies/acl/other",
+        ),
+        (
+            entry("auth/token/roles/new", orphan=True),
+            "no policy of this token allows to create or update auth/token/roles/new",
+        ),
         (entry("sys/auth/new", type="approle"), "no policy of this token has sudo on sys/auth/new"),
         (
             entry("identity/entity/name/noted", metadata={"a": True}),
@@ -212,7 +274,13 @@ def test_only_named_entries_are_sent_again_and_no_password_shows(server: SingleS
 def test_a_refusal_names_the_path_and_the_capability(server: SingleServer, wanted: object, message: str) -> None:
     rules = {"sys/mounts": ["read"], "sys/auth": ["read"], "auth/token/roles/*": ["read"]}
     rules |= dict.fromkeys(("sys/auth/*", "identity/*"), ("create", "read", "update"))
-    apply(server, entry("sys/policies/acl/few", policy={"path": {path: {"capabilities": list(names)} for path, names in rules.items()}}))
+    apply(
+        server,
+        entry(
+            "sys/policies/acl/few",
+            policy={"path": {path: {"capabilities": list(names)} for path, names in rules.items()}},
+        ),
+    )
     token = server.request("PUT", "auth/token/create", {"policies": ["few"]}).json()["auth"]["client_token"]
     with pytest.raises(ModuleFailed, match=message):
         apply(server, wanted, token=token)
@@ -228,10 +296,14 @@ def test_warnings_about_mounts_are_shown(server: SingleServer, warnings: list[st
 def test_many_objects_settle_change_and_are_exported(server: SingleServer, tmp_path: pathlib.Path, count: int) -> None:
     mount = entry(f"sys/auth/many{count}", type="approle")
     for network in ("10.0.0.0/8", "192.0.2.0/24"):
-        roles = [entry(f"auth/many{count}/role/r{number}", bound_cidr_list=network, token_ttl="20m") for number in range(count)]
+        roles = [
+            entry(f"auth/many{count}/role/r{number}", bound_cidr_list=network, token_ttl="20m")
+            for number in range(count)
+        ]
         assert len(set(settles(server, mount, *roles)["written"]) - {mount["path"]}) == count
     assert {role["path"] for role in roles} <= set(export(server, tmp_path / "config.yml")["exported"])
-    settles(server, absent(mount["path"]), allow_unmount=True, wait_timeout=300)  # The server deletes thousands of keys in turn.
+    # The server deletes thousands of keys in turn.
+    settles(server, absent(mount["path"]), allow_unmount=True, wait_timeout=300)
 
 
 def export(server: SingleServer, path: pathlib.Path) -> dict[str, t.Any]:
@@ -282,14 +354,28 @@ def fill(server: SingleServer) -> None:
         ),
     )
     write("auth/own-userpass/users/ann", password=PASSWORD, policies="app")
-    write("auth/own-approle/role/open", bind_secret_id=False, secret_id_bound_cidrs="127.0.0.0/8", period="1h", role_id=f"{PASSWORD}-id")
-    write("auth/own-jwt/role/ci", role_type="jwt", user_claim="sub", bound_claims={"id": 22, "ref": ["a", "b"]}, **used_vault.TOKEN)
+    write(
+        "auth/own-approle/role/open",
+        bind_secret_id=False,
+        secret_id_bound_cidrs="127.0.0.0/8",
+        period="1h",
+        role_id=f"{PASSWORD}-id",
+    )
+    write(
+        "auth/own-jwt/role/ci",
+        role_type="jwt",
+        user_claim="sub",
+        bound_claims={"id": 22, "ref": ["a", "b"]},
+        **used_vault.TOKEN,
+    )
     write("auth/token/roles/job", renewable=False, allowed_policies="app", period="1h")
     write("auth/own-approle/login", role_id=f"{PASSWORD}-id")
     write("auth/own-userpass/login/ann", password=PASSWORD)
     people = [write("identity/entity", name=name, metadata={"on": "yes"})["data"]["id"] for name in ("bob", "robot")]
     write("identity/entity-alias", name="bob", mount_accessor=accessors["userpass"], canonical_id=people[0])
-    write("identity/entity-alias", name=f"{PASSWORD}-other", mount_accessor=accessors["approle"], canonical_id=people[1])
+    write(
+        "identity/entity-alias", name=f"{PASSWORD}-other", mount_accessor=accessors["approle"], canonical_id=people[1]
+    )
     outside = write("identity/group", name="z-outside", type="external")["data"]["id"]
     write("identity/group-alias", name="staff", mount_accessor=accessors["jwt"], canonical_id=outside)
     write("identity/group", name="all", policies=["app"], member_group_ids=[outside], member_entity_ids=people)
@@ -305,12 +391,17 @@ def test_an_export_changes_nothing_and_makes_an_empty_cluster_equal(program: str
         text = (tmp_path / "old.yml").read_text()
         assert not re.search(f"{PASSWORD}|bind-password|shared|PRIVATE|auth_jwt_", text)
         assert '\n        \tcapabilities = ["read"]\n' in text
-        assert {"apps/", "auth/own-userpass/users/ann", "identity/entity/name/robot (its aliases)"} <= set(result["left_out"])
+        assert {"apps/", "auth/own-userpass/users/ann", "identity/entity/name/robot (its aliases)"} <= set(
+            result["left_out"]
+        )
         assert not export(old, tmp_path / "old.yml")["changed"]
         assert not apply(old, *loaded(text))["changed"]
         assert [apply(new, *loaded(text))["changed"] for _run in range(2)] == [True, False]
         export(new, tmp_path / "new.yml")
-        first, second = ({one["path"]: one.get("data") for one in loaded((tmp_path / name).read_text())} for name in ("old.yml", "new.yml"))
+        first, second = (
+            {one["path"]: one.get("data") for one in loaded((tmp_path / name).read_text())}
+            for name in ("old.yml", "new.yml")
+        )
         assert second == first
         before, after = ({path: stable(read(one, path)) for path in result["exported"]} for one in (old, new))
         del before["sys/auth/misplaced"]["options"], after["sys/auth/misplaced"]["options"]
@@ -323,9 +414,16 @@ def test_an_export_changes_nothing_and_makes_an_empty_cluster_equal(program: str
 
 
 def stable(fields: t.Any) -> t.Any:
-    """Return an object without what each cluster generates. Vault derives signature_bits from the CA, which is left out."""
+    """Return an object without what each cluster generates.
+
+    Vault derives signature_bits from the CA, which is left out.
+    """
     generated = re.compile(r"(.*_)?(ids?|time|accessor)|uuid|modified|version|modify_index|signature_bits|alias(es)?")
-    return {name: re.sub(r"auth_jwt_\w+", "", json.dumps(value or None)) for name, value in fields.items() if not generated.fullmatch(name)}
+    return {
+        name: re.sub(r"auth_jwt_\w+", "", json.dumps(value or None))
+        for name, value in fields.items()
+        if not generated.fullmatch(name)
+    }
 
 
 @pytest.mark.slow
@@ -344,10 +442,15 @@ def test_the_playbooks_make_the_round_trip_of_the_manual(tmp_path: pathlib.Path)
 if LIVE:
 
     @pytest.mark.live
-    def test_a_generated_key_is_replaced_only_if_its_entry_is_named(tmp_path: pathlib.Path, warnings: list[str]) -> None:
+    def test_a_generated_key_is_replaced_only_if_its_entry_is_named(
+        tmp_path: pathlib.Path, warnings: list[str]
+    ) -> None:
         mounts = [entry(f"sys/mounts/{name}", type=name.rstrip("2")) for name in ("ssh", "ssh2", "totp")]
         key = {"generate": True, "issuer": "a", "account_name": "b"}
-        keys = [entry("ssh/config/ca", {"generate_signing_key": True, "key_type": "ed25519"}), entry("ssh2/config/ca", key_type="ed25519")]
+        keys = [
+            entry("ssh/config/ca", {"generate_signing_key": True, "key_type": "ed25519"}),
+            entry("ssh2/config/ca", key_type="ed25519"),
+        ]
         with SingleServer(LIVE, tmp_path) as server:
             settles(server, *mounts, *keys, entry("totp/keys/a", **key))
             assert not apply(server, *keys, resend_write_only=True)["changed"]
@@ -356,14 +459,25 @@ if LIVE:
                 apply(server, entry("totp/keys/a", **key | {"issuer": "c"}))
             with pytest.raises(ModuleFailed, match="ssh2/config/ca differs in key_type"):
                 apply(server, entry("ssh2/config/ca", key_type="ec"))
-            with pytest.raises(ModuleFailed, match="has no field cidr_list"):  # Only a role for one-time passwords has it.
+            # Only a role for one-time passwords has it.
+            with pytest.raises(ModuleFailed, match="has no field cidr_list"):
                 apply(server, entry("ssh/roles/a", key_type="ca", allow_user_certificates=True, cidr_list="10.0.0.0/8"))
             with pytest.raises(ModuleFailed, match="has no field max_ttl"):
-                connection = {"connection_uri": f"http://{NOWHERE}", "username": "a", "verify_connection": False, "max_ttl": 5}
-                apply(server, entry("sys/mounts/mq", type="rabbitmq"), entry("mq/config/connection", {"password": PASSWORD}, **connection))
+                connection = {
+                    "connection_uri": f"http://{NOWHERE}",
+                    "username": "a",
+                    "verify_connection": False,
+                    "max_ttl": 5,
+                }
+                apply(
+                    server,
+                    entry("sys/mounts/mq", type="rabbitmq"),
+                    entry("mq/config/connection", {"password": PASSWORD}, **connection),
+                )
             settles(server, entry("sys/mounts/transit", type="transit"), entry("transit/keys/a"))
             assert apply(server, entry("totp/keys/a", **key | {"issuer": "c"}), resend=["totp/keys/a"])["changed"]
-            with pytest.raises(ModuleFailed, match='type is "aes256-gcm96" on the server'):  # The server ignores this write.
+            # The server ignores this write.
+            with pytest.raises(ModuleFailed, match='type is "aes256-gcm96" on the server'):
                 apply(server, entry("transit/keys/a", type="ed25519"))
 
     @pytest.mark.live
@@ -380,9 +494,15 @@ if LIVE:
         ]
         with SingleServer(LIVE, tmp_path) as server:
             predicted, result = apply(server, *entries, check=True), apply(server, *entries)
-            assert (len(predicted["written"]), len(result["written"]), PASSWORD in json.dumps([predicted, result])) == (6, 6, False)
+            assert (len(predicted["written"]), len(result["written"]), PASSWORD in json.dumps([predicted, result])) == (
+                6,
+                6,
+                False,
+            )
             assert not apply(server, *entries[:-2])["changed"]
             assert read(server, "team/sub/sys/policies/acl/web")["policy"] == RULES
             assert settles(server, prune=["team/kv/metadata"])["deleted"] == ["team/kv/metadata/a"]
-            with pytest.raises(ModuleFailed, match="in the namespace team: removing sys/mounts/kv would delete all data"):
+            with pytest.raises(
+                ModuleFailed, match="in the namespace team: removing sys/mounts/kv would delete all data"
+            ):
                 apply(server, absent("team/sys/mounts/kv"))

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.ci.run_targets [--jobs N] TARGET…` runs make targets, then reports their times and all skipped tests.
+"""`python -m tools.ci.run_targets [--jobs N] TARGET…` runs make targets, then reports their times and all skipped
+tests.
 
 After a failure no further target starts, unless KEEP_GOING is set.
 If ALLOWED_SKIPS names a file, each skip must contain one of its lines. Any other skip fails the run.
@@ -46,7 +47,9 @@ def make(target: str, stream: bool) -> Result:
                 print(line, end="", flush=True)
     if not stream:
         print(f"==> output of make {target}\n{''.join(lines)}", end="", flush=True)
-    return Result(target, "failed" if process.returncode else "passed", time.monotonic() - began, skips_in("".join(lines)))
+    return Result(
+        target, "failed" if process.returncode else "passed", time.monotonic() - began, skips_in("".join(lines))
+    )
 
 
 def skips_in(output: str) -> list[str]:

@@ -17,7 +17,9 @@ def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
     """Run the selected parts that have not passed yet. Return 1 if one fails."""
     parser = argparse.ArgumentParser(prog="python -m tools.gates")
     parser.add_argument("names", nargs="*", help="gates or parts; all by default")
-    parser.add_argument("--changed", metavar="COMMIT", help="select only the parts that cover the files changed since then")
+    parser.add_argument(
+        "--changed", metavar="COMMIT", help="select only the parts that cover the files changed since then"
+    )
     parser.add_argument("--again", action="store_true", help="also run the parts that have passed")
     parser.add_argument("--list", action="store_true", help="show the parts, and run nothing")
     parser.add_argument("--minutes", type=float, default=20, help="the time limit of a part")
@@ -26,7 +28,9 @@ def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
     runner = Runner(root, options.minutes)
     changed = checkout.changed_since(root, options.changed) if options.changed else None
     selected = [
-        part for part in parts.select(options.names, parts.GATES) if changed is None or any(changes.covers(part, path) for path in changed)
+        part
+        for part in parts.select(options.names, parts.GATES)
+        if changed is None or any(changes.covers(part, path) for path in changed)
     ]
     if options.list:
         for part in selected:

@@ -39,7 +39,9 @@ FEATURES = {
     r"(plugins|playbooks)/.*drill": r"drill|migrate|recover.secrets",  # They use the same sandbox.
     r"(plugins|playbooks)/.*(_items/|_snapshot_search|secret_recovery|recover_secrets)": r"recover.secrets",
     r"(plugins|playbooks)/.*(migrat|_converter)|node/src/holdfast/convert/": r"migrat|conver|restore",
-    r"(plugins|playbooks)/.*recover_quorum|plugins/plugin_utils/_plan/recovery": r"recover_quorum|diagnosis|broken_clusters",
+    r"(plugins|playbooks)/.*recover_quorum|plugins/plugin_utils/_plan/recovery": (
+        r"recover_quorum|diagnosis|broken_clusters"
+    ),
     r"playbooks/rekey\.yml|plugins/plugin_utils/_steps/rekey": r"rekey",
     r"awx/": r"awx",
     r"examples/": r"example:",
@@ -68,7 +70,10 @@ def depends_on(part: Part, path: str) -> bool:
 
 
 def covers(part: Part, path: str) -> bool:
-    """Return whether the part is worth running after a change of `path`. This guess selects parts, and keeps no pass."""
+    """Return whether the part is worth running after a change of `path`.
+
+    This guess selects parts, and keeps no pass.
+    """
     if not depends_on(part, path):
         return False
     if part.gate not in TEST_CODE or path in _code_of(part).paths:

@@ -59,7 +59,10 @@ def _digest(path: pathlib.Path) -> str:
 
 
 def tree(root: pathlib.Path) -> str:
-    """Return the ID that the files would have as a commit's tree. Committing them, or rewording a commit, does not change it."""
+    """Return the ID that the files would have as a commit's tree.
+
+    Committing them, or rewording a commit, does not change it.
+    """
     with tempfile.TemporaryDirectory() as work:
         index, own = f"{work}/index", root / _git(root, "rev-parse", "--git-path", "index")
         if own.exists():
@@ -76,11 +79,15 @@ def changed_since(root: pathlib.Path, commit: str) -> list[str]:
         base = _git(root, "rev-parse", "--verify", "--end-of-options", f"{commit}^{{tree}}")
     except GitFailed:
         raise GitFailed(f"CHANGED={commit} names no commit. Use one such as origin/main or HEAD~3") from None
-    return [path for path in _git(root, "diff", "--name-only", "--no-renames", "-z", base, tree(root)).split("\0") if path]
+    return [
+        path for path in _git(root, "diff", "--name-only", "--no-renames", "-z", base, tree(root)).split("\0") if path
+    ]
 
 
 def _git(root: pathlib.Path, *arguments: str, **environment: str) -> str:
-    done = subprocess.run(["git", *arguments], cwd=root, env={**os.environ, **environment}, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ["git", *arguments], cwd=root, env={**os.environ, **environment}, capture_output=True, text=True, check=False
+    )
     if done.returncode:
         raise GitFailed(f"git {arguments[0]} failed: {done.stderr.strip()}. Run the gates in a clone of the repository")
     return done.stdout.strip()

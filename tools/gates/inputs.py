@@ -47,6 +47,8 @@ def key(part: Part, files: t.Mapping[str, File]) -> str:
     prefixes = (*SETTINGS, *GATE_OF_SETTING, *part.environment)
     settings = {name: value for name, value in environment(part).items() if name.startswith(prefixes)}
     # Another build of a program may have the same path and version.
-    programs = {path: os.path.getmtime(path) for name, path in settings.items() if "_BIN" in name and os.path.isfile(path)}
+    programs = {
+        path: os.path.getmtime(path) for name, path in settings.items() if "_BIN" in name and os.path.isfile(path)
+    }
     inputs = [contents, settings, programs, part.command, part.directory, part.against, sys.version]
     return hashlib.sha256(json.dumps(inputs, sort_keys=True).encode()).hexdigest()[:24]

@@ -35,7 +35,9 @@ def gates(seed: int, seconds: int) -> parts.Gates:
 def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
     """Run the selected parts, whether or not they have passed before. Return 1 unless all of them pass."""
     parser = argparse.ArgumentParser(prog="python -m tools.gates.nightly")
-    parser.add_argument("names", nargs="*", help="properties, sim, attack, sequences, soak or their parts; all by default")
+    parser.add_argument(
+        "names", nargs="*", help="properties, sim, attack, sequences, soak or their parts; all by default"
+    )
     parser.add_argument("--seed", type=int, default=random.SystemRandom().choice(NEW_SEEDS))
     parser.add_argument("--seconds", type=int, default=900, help="the time for fuzzing each parser")
     options = parser.parse_args(arguments)

@@ -22,7 +22,8 @@ ROOT = checks.ROOT
 PYTEST = (sys.executable, "-m", "pytest", "-q", "-rfEs", "--tb=short", "-p", "no:cacheprovider")
 TESTS = ("tests/live", "tests/playbooks", "tests/servers", "tests/unit")
 SEQUENCES = "tests/playbooks/test_sequences.py"
-# A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are independent.
+# A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are
+# independent.
 CASES_PER_PART = {"test_migrate": 3, "test_sequences": 4, "test_drill": 20}
 SIMULATED_SEEDS, SEEDS_PER_PART = range(1, 501), 250
 FUZZ_SECONDS = 180
@@ -73,20 +74,26 @@ Gates = t.Mapping[str, t.Callable[[], "list[Part]"]]
 
 @functools.cache
 def version_of(program: str) -> str:
-    """Return the name and version of an OpenBao or Vault binary, such as "Vault v2.0.1", or "" if `program` is empty."""
+    """Return the name and version of an OpenBao or Vault binary, such as "Vault v2.0.1", or "" if `program` is
+    empty.
+    """
     if not program:
         return ""
     try:
         said = subprocess.run([program, "version"], capture_output=True, text=True, check=True).stdout
     except (OSError, subprocess.CalledProcessError) as exc:
-        raise CannotList(f"{program} does not print its version ({exc}). Set BAO_BIN to an OpenBao or Vault binary") from None
+        raise CannotList(
+            f"{program} does not print its version ({exc}). Set BAO_BIN to an OpenBao or Vault binary"
+        ) from None
     return " ".join(said.split()[:2]).rstrip(",")
 
 
 def collect(*arguments: str, directory: str = ".", **environment: str) -> dict[str, list[str]]:
     """Return the IDs of the test cases that pytest selects, by file."""
     command = [*PYTEST, "--collect-only", *arguments]
-    done = subprocess.run(command, cwd=ROOT / directory, env={**os.environ, **environment}, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        command, cwd=ROOT / directory, env={**os.environ, **environment}, capture_output=True, text=True, check=False
+    )
     if done.returncode:
         raise CannotList(f"pytest cannot collect {' '.join(arguments)}:\n{done.stdout[-3000:]}{done.stderr[-1000:]}")
     found: dict[str, list[str]] = {}
@@ -95,7 +102,9 @@ def collect(*arguments: str, directory: str = ".", **environment: str) -> dict[s
     return found
 
 
-def divide(prefix: str, files: t.Mapping[str, list[str]], size: int = 0) -> t.Iterator[tuple[str, str, tuple[str, ...]]]:
+def divide(
+    prefix: str, files: t.Mapping[str, list[str]], size: int = 0
+) -> t.Iterator[tuple[str, str, tuple[str, ...]]]:
     """Yield the name, the file and the cases of each part. `size` limits the number of cases in a part of any file."""
     for file, cases in files.items():
         stem = pathlib.Path(file).stem
@@ -134,7 +143,9 @@ def of_node(name: str, module: str, *arguments: object, concurrent: bool = False
 
 
 def core() -> list[Part]:
-    """Return all unit tests of the plugins for the oldest and newest core, and those that use Ansible for the others."""
+    """Return all unit tests of the plugins for the oldest and newest core, and those that use Ansible for the
+    others.
+    """
     using_ansible = []
     for path in sorted(ROOT.glob("tests/unit/plugins/**/test_*.py")):
         file = path.relative_to(ROOT)
@@ -221,14 +232,24 @@ def hosts() -> list[Part]:
 
 def clients() -> list[Part]:
     against = " ".join(version_of(os.environ.get(name, "")) for name in ("BAO_BIN", "CLIENTS_SERVER")).rstrip()
-    files = {str(path.relative_to(ROOT)): path.stem.removeprefix("test_") for path in sorted(ROOT.glob("tests/clients/test_*.py"))}
+    files = {
+        str(path.relative_to(ROOT)): path.stem.removeprefix("test_")
+        for path in sorted(ROOT.glob("tests/clients/test_*.py"))
+    }
     own_gate = (checks.SIGN_IN_TESTS, checks.TERRAFORM_TESTS)
-    return [check(f"clients/{name}", "clients", file, source=file, against=against) for file, name in files.items() if file not in own_gate]
+    return [
+        check(f"clients/{name}", "clients", file, source=file, against=against)
+        for file, name in files.items()
+        if file not in own_gate
+    ]
 
 
 def faults() -> list[Part]:
     cases = collect("tests/chaos", directory="node", HOLDFAST_FAULTS="long")
-    tests = [of_node(name, *PYTEST[2:], *some, HOLDFAST_FAULTS="long") for name, _file, some in divide("faults/", cases, size=4)]
+    tests = [
+        of_node(name, *PYTEST[2:], *some, HOLDFAST_FAULTS="long")
+        for name, _file, some in divide("faults/", cases, size=4)
+    ]
     return [*tests, of_node("faults/million_writes", "tests.raft.kills", 1_000_000)]
 
 
@@ -263,7 +284,10 @@ GATES: Gates = {
     "sanity": lambda: [check("sanity/artefact", "sanity-artefact"), check("sanity/checkout", "sanity-checkout")],
     "core": core,
     "awx": lambda: [check(name, "awx", *cases) for name, _file, cases in divide("awx/", collect("tests/awx"), size=1)],
-    "demo": lambda: [Part(f"demo/{mode}", (sys.executable, "-m", "tools.demo", mode), concurrent=True) for mode in ("raft", "ha_storage")],
+    "demo": lambda: [
+        Part(f"demo/{mode}", (sys.executable, "-m", "tools.demo", mode), concurrent=True)
+        for mode in ("raft", "ha_storage")
+    ],
     "clients": clients,
     "plays": plays,
     "live": live,

@@ -41,7 +41,10 @@ class Job:
     interrupted: float = 0.0
 
     def interrupt(self) -> None:
-        """Interrupt the part's processes as Ctrl-C would. When called again, kill them if their time to clean up is over."""
+        """Interrupt the part's processes as Ctrl-C would.
+
+        When called again, kill them if their time to clean up is over.
+        """
         with contextlib.suppress(ProcessLookupError):
             if not self.interrupted:
                 self.interrupted = time.monotonic()
@@ -67,9 +70,12 @@ class Runner:
         self._place.mkdir(parents=True, exist_ok=True)
         outcomes: dict[str, Outcome] = {}
         pending, jobs = list(parts), t.cast("list[Job]", [])
-        # A signal is only noted here. As an exception, it could come after a part has started and before it is in `jobs`.
+        # A signal is only noted here. As an exception, it could come after a part has started and before it is in
+        # `jobs`.
         received: list[int] = []
-        handlers = {number: signal.signal(number, lambda sent, _frame: received.append(sent)) for number in INTERRUPTIONS}
+        handlers = {
+            number: signal.signal(number, lambda sent, _frame: received.append(sent)) for number in INTERRUPTIONS
+        }
         try:
             while (pending or jobs) and not received:
                 while part := next((part for part in pending if can_start(part, [job.part for job in jobs])), None):
@@ -125,7 +131,9 @@ class Runner:
         log = self._file(job.part, "log")
         output, shown = log.read_text(errors="replace"), log.relative_to(self._root)
         if job.interrupted:
-            return Outcome("failed", f"stopped after {self._minutes:g} minutes; see {shown}. On a slow machine, raise MINUTES")
+            return Outcome(
+                "failed", f"stopped after {self._minutes:g} minutes; see {shown}. On a slow machine, raise MINUTES"
+            )
         if job.process.returncode:
             print(*output.splitlines()[-30:], sep="\n")
             return Outcome("failed", f"see {shown}")
@@ -147,5 +155,8 @@ def can_start(part: Part, running: t.Sequence[Part]) -> bool:
 
 
 def _announce(part: Part, seconds: float, outcome: Outcome) -> Outcome:
-    print(f"{part.name}: {outcome.status} after {seconds / 60:.1f} min{': ' if outcome.note else ''}{outcome.note}", flush=True)
+    print(
+        f"{part.name}: {outcome.status} after {seconds / 60:.1f} min{': ' if outcome.note else ''}{outcome.note}",
+        flush=True,
+    )
     return outcome

@@ -34,7 +34,10 @@ class Question(t.NamedTuple):
     secret: bool = False
 
     def spec(self) -> dict[str, t.Any]:
-        """Return the question in the format of AWX's API. It has no default, because even an empty one would override the inventory."""
+        """Return the question in the format of AWX's API.
+
+        It has no default, because even an empty one would override the inventory.
+        """
         kind = "integer" if self.bounds else "multiplechoice" if self.choices else "password" if self.secret else "text"
         least, most = self.bounds or (int(self.required and not self.choices), 1024)
         return {
@@ -64,20 +67,31 @@ class Job(t.NamedTuple):
     file: str = ""
 
 
-WAIT = Question("holdfast_wait_timeout", "Wait timeout", "Seconds; empty: as in the inventory, or 120.", bounds=(10, 1200))
+WAIT = Question(
+    "holdfast_wait_timeout", "Wait timeout", "Seconds; empty: as in the inventory, or 120.", bounds=(10, 1200)
+)
 FILE = "On a path that is mounted into the execution environment"
 NEW = (
     Question(
-        "holdfast_secret_shares", "Unseal keys", "Number to generate for a new cluster; empty: as in the inventory, or 5.", bounds=(1, 255)
+        "holdfast_secret_shares",
+        "Unseal keys",
+        "Number to generate for a new cluster; empty: as in the inventory, or 5.",
+        bounds=(1, 255),
     ),
     Question(
-        "holdfast_secret_threshold", "Threshold", "Number of keys required to unseal; empty: as in the inventory, or 3.", bounds=(1, 255)
+        "holdfast_secret_threshold",
+        "Threshold",
+        "Number of keys required to unseal; empty: as in the inventory, or 3.",
+        bounds=(1, 255),
     ),
     WAIT,
 )
 SAVED = Question("holdfast_snapshot_file", "File", f"{FILE}; empty: a new file in holdfast_snapshot_dir.")
 KEPT = Question(
-    "holdfast_snapshot_keep", "Snapshots to keep", "The newest ones in holdfast_snapshot_dir; 0: all of them.", bounds=(0, 10000)
+    "holdfast_snapshot_keep",
+    "Snapshots to keep",
+    "The newest ones in holdfast_snapshot_dir; 0: all of them.",
+    bounds=(0, 10000),
 )
 RECOVERY = (
     Question("holdfast_remove", "Lost hosts", "The hosts that cannot be reached, separated by commas."),
@@ -90,22 +104,40 @@ RECOVERY = (
     Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the recovery. The plan does not need it."),
     WAIT,
 )
-LEFT_BEHIND = Question("holdfast_leave_behind", "What may be left behind", "The names from the report, separated by commas.")
+LEFT_BEHIND = Question(
+    "holdfast_leave_behind", "What may be left behind", "The names from the report, separated by commas."
+)
 MIGRATION = (
     Question("holdfast_migrate_from", "Old cluster", "Its inventory group.", required=True),
     LEFT_BEHIND,
-    Question("holdfast_back", "Go back to the old cluster", "The writes since the move are lost.", choices=("false", "true")),
+    Question(
+        "holdfast_back", "Go back to the old cluster", "The writes since the move are lost.", choices=("false", "true")
+    ),
     Question("holdfast_confirm", "Name of the old cluster", "Enter it to confirm the move. The plan does not need it."),
     WAIT,
 )
 CONFIGURATION = (
-    Question("holdfast_config_resend", "Send write-only values again", "For example, changed passwords.", choices=("false", "true")),
+    Question(
+        "holdfast_config_resend",
+        "Send write-only values again",
+        "For example, changed passwords.",
+        choices=("false", "true"),
+    ),
     Question("holdfast_config_resend_only", "Entries to send again", "Their paths, with commas."),
     Question("holdfast_confirm", "Name of the cluster", "Only needed to remove a mount and its data."),
 )
 ITEMS = (
-    Question("holdfast_items", "Items", "With commas, such as secret/app, secret/team/, sys/policies/acl/deploy.", required=True),
-    Question("holdfast_items_before", "Before", "A time such as 2026-03-01T14:30Z; empty: the newest snapshot that has the item."),
+    Question(
+        "holdfast_items",
+        "Items",
+        "With commas, such as secret/app, secret/team/, sys/policies/acl/deploy.",
+        required=True,
+    ),
+    Question(
+        "holdfast_items_before",
+        "Before",
+        "A time such as 2026-03-01T14:30Z; empty: the newest snapshot that has the item.",
+    ),
     Question("holdfast_items_overwrite", "Replace items that differ", choices=("false", "true")),
     Question("holdfast_items_to", "Copy to", "Another path; empty: the items' own paths."),
     Question("holdfast_snapshot_file", "File", f"{FILE}; empty: the stored snapshots."),
@@ -114,7 +146,12 @@ ITEMS = (
 JOBS = {
     "build": Job("Build the cluster of the inventory, or bring it to the state that the inventory describes.", NEW),
     "plan": Job("Show what a build would change, without changing it.", NEW, playbook="build", check=True),
-    "configure": Job("Apply the mounts, policies, roles and users of holdfast_config.", CONFIGURATION, timeout=600, file="apply_config"),
+    "configure": Job(
+        "Apply the mounts, policies, roles and users of holdfast_config.",
+        CONFIGURATION,
+        timeout=600,
+        file="apply_config",
+    ),
     "unseal": Job("Unseal the servers that a reboot has left sealed.", (WAIT,), timeout=1500),
     "grow": Job("Let the new hosts of the inventory join.", (WAIT,)),
     "shrink": Job(
@@ -123,9 +160,12 @@ JOBS = {
             Question(
                 "holdfast_remove",
                 "Servers to remove",
-                "Host names, separated by commas; empty: holdfast_remove in the inventory, or the members that it no longer names.",
+                "Host names, separated by commas; empty: holdfast_remove in the inventory, or the members that it no "
+                "longer names.",
             ),
-            Question("holdfast_wipe", "Stop and wipe them", "Empty: as in the inventory, or true.", choices=("true", "false")),
+            Question(
+                "holdfast_wipe", "Stop and wipe them", "Empty: as in the inventory, or true.", choices=("true", "false")
+            ),
             Question(
                 "holdfast_force",
                 "Allow steps that leave no quorum of healthy voters",
@@ -155,26 +195,43 @@ JOBS = {
                 "A rollback is impossible afterwards.",
                 choices=("false", "true"),
             ),
-            Question("holdfast_accept_policies", "Policies to accept", "Those that an earlier run has named, with commas."),
+            Question(
+                "holdfast_accept_policies", "Policies to accept", "Those that an earlier run has named, with commas."
+            ),
             WAIT,
         ),
         timeout=3600,
     ),
     "snapshot": Job("Save a snapshot.", (SAVED, KEPT)),
-    "snapshot schedule": Job("Install the timers of holdfast_snapshot_schedule, and replace their tokens if necessary."),
-    "drill": Job("Restore the newest snapshot in a sandbox, read every secret, and rehearse a pending upgrade.", timeout=3600),
-    "recover secrets": Job("Copy deleted secrets, KV mounts or policies from a snapshot into the running cluster.", ITEMS, timeout=7200),
+    "snapshot schedule": Job(
+        "Install the timers of holdfast_snapshot_schedule, and replace their tokens if necessary."
+    ),
+    "drill": Job(
+        "Restore the newest snapshot in a sandbox, read every secret, and rehearse a pending upgrade.", timeout=3600
+    ),
+    "recover secrets": Job(
+        "Copy deleted secrets, KV mounts or policies from a snapshot into the running cluster.", ITEMS, timeout=7200
+    ),
     "compare secrets": Job(
-        "Show what recover secrets would copy, without changing anything.", ITEMS, timeout=7200, playbook="recover_secrets", check=True
+        "Show what recover secrets would copy, without changing anything.",
+        ITEMS,
+        timeout=7200,
+        playbook="recover_secrets",
+        check=True,
     ),
     "restore": Job(
         "Replace the cluster's data with that of a snapshot.",
         (
-            Question("holdfast_snapshot_file", "File", f"{FILE}; empty in a workflow: the snapshot that an earlier job saved."),
+            Question(
+                "holdfast_snapshot_file",
+                "File",
+                f"{FILE}; empty in a workflow: the snapshot that an earlier job saved.",
+            ),
             Question(
                 "holdfast_restore_from",
                 "Stored snapshot",
-                "Instead of a file: the name of a scheduled snapshot, a cluster ID for that cluster's newest one, or latest.",
+                "Instead of a file: the name of a scheduled snapshot, a cluster ID for that cluster's newest one, or "
+                "latest.",
             ),
             Question(
                 "holdfast_restore_shares_file",
@@ -184,26 +241,42 @@ JOBS = {
             Question(
                 "holdfast_take_over",
                 "Take the place of the snapshot's cluster",
-                "Only for a snapshot of another cluster of OpenBao or Vault, which must be gone: its leases are revoked.",
+                "Only for a snapshot of another cluster of OpenBao or Vault, which must be gone: its leases are "
+                "revoked.",
                 choices=("false", "true"),
             ),
             Question("holdfast_convert", "Convert another product's snapshot", choices=("false", "true")),
             LEFT_BEHIND,
-            Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm that its data will be replaced.", required=True),
+            Question(
+                "holdfast_confirm",
+                "Name of the cluster",
+                "Enter it to confirm that its data will be replaced.",
+                required=True,
+            ),
         ),
         timeout=3600,
     ),
     "recover quorum": Job("Recover from quorum loss with the data of one surviving server.", RECOVERY, timeout=3600),
     "recovery plan": Job(
-        "Show the survivors of a quorum loss, without changing anything.", RECOVERY, playbook="recover_quorum", check=True
+        "Show the survivors of a quorum loss, without changing anything.",
+        RECOVERY,
+        playbook="recover_quorum",
+        check=True,
     ),
-    "migrate": Job("Move another cluster's data into this empty one, and stop the other cluster.", MIGRATION, timeout=7200),
-    "migration plan": Job("Show what a migration would move, without changing anything.", MIGRATION, playbook="migrate", check=True),
-    "seal": Job("Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600),
+    "migrate": Job(
+        "Move another cluster's data into this empty one, and stop the other cluster.", MIGRATION, timeout=7200
+    ),
+    "migration plan": Job(
+        "Show what a migration would move, without changing anything.", MIGRATION, playbook="migrate", check=True
+    ),
+    "seal": Job(
+        "Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600
+    ),
     "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", timeout=600),
     "renew certificates": Job("Renew the certificates that expire soon, and change nothing else."),
     "rotate certificates": Job(
-        "Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes to the servers.",
+        "Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes "
+        "to the servers.",
         (
             Question(
                 "holdfast_rotate",
@@ -211,7 +284,12 @@ JOBS = {
                 "Replacing the CA takes three runs. Give ca.pem to all clients after ca_begin.",
                 choices=("certificates", "ca_begin", "ca_switch", "ca_finish"),
             ),
-            Question("holdfast_force", "Replace certificates younger than a day", "Use this after a leak.", choices=("false", "true")),
+            Question(
+                "holdfast_force",
+                "Replace certificates younger than a day",
+                "Use this after a leak.",
+                choices=("false", "true"),
+            ),
             WAIT,
         ),
     ),
@@ -257,7 +335,10 @@ def survey_lookup(playbook: str) -> str:
 WORKFLOWS = [
     {
         "name": "holdfast - upgrade with approval",
-        "description": "Save a snapshot, rehearse the upgrade in a drill, wait for approval, upgrade all servers, and show the status.",
+        "description": (
+            "Save a snapshot, rehearse the upgrade in a drill, wait for approval, upgrade all servers, and show the "
+            "status."
+        ),
         "workflow_nodes": [
             node("snapshot", "drill", job="snapshot"),
             node("drill", "approval", job="drill"),
@@ -326,9 +407,15 @@ def files() -> dict[str, str]:
         playbook = (job.playbook or name).replace(" ", "_")
         verb = VERBS.get(playbook, playbook)
         title = f"{verb.replace('_', ' ').capitalize()} the cluster"
-        made[f"{job.file or playbook}.yml"] = f"{HEAD}- name: {title}\n  ansible.builtin.import_playbook: holdfast.raft.{playbook}\n"
+        made[f"{job.file or playbook}.yml"] = (
+            f"{HEAD}- name: {title}\n  ansible.builtin.import_playbook: holdfast.raft.{playbook}\n"
+        )
         if job.questions:
-            survey = {"name": f"holdfast {playbook.replace('_', ' ')}", "description": "", "spec": [q.spec() for q in job.questions]}
+            survey = {
+                "name": f"holdfast {playbook.replace('_', ' ')}",
+                "description": "",
+                "spec": [q.spec() for q in job.questions],
+            }
             made[f"surveys/{playbook}.json"] = json.dumps(survey, indent=2) + "\n"
         templates.append(
             {
@@ -351,13 +438,16 @@ def files() -> dict[str, str]:
             }
         )
     about = (
-        "# In the form of infra.aap_configuration (controller_templates); the keys are options of awx.awx.job_template.\n"
-        "# A job is never sliced, since it reads the whole cluster. AWX keeps apart only the jobs of one template (allow_simultaneous).\n"
+        "# In the form of infra.aap_configuration (controller_templates); the keys are options of "
+        "awx.awx.job_template.\n"
+        "# A job is never sliced, since it reads the whole cluster.\n"
+        "# AWX keeps apart only the jobs of one template "
+        "(allow_simultaneous).\n"
     )
-    text = yaml.dump({"controller_templates": templates}, Dumper=Dumper, sort_keys=False, width=150)
+    text = yaml.dump({"controller_templates": templates}, Dumper=Dumper, sort_keys=False, width=90)
     made["job_templates.yml"] = HEAD + about + text
     further = {"controller_workflows": WORKFLOWS, "controller_schedules": SCHEDULES}
-    made["workflows.yml"] = HEAD + yaml.dump(further, Dumper=Dumper, sort_keys=False, width=150)
+    made["workflows.yml"] = HEAD + yaml.dump(further, Dumper=Dumper, sort_keys=False, width=90)
     return made
 
 

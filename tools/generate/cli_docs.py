@@ -28,16 +28,19 @@ INTRODUCTION = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 # Command line
 
 The `holdfast` program runs the server and is also a client for its API. Its commands follow those of `bao` and `vault`.
-Options take one dash or two, so `-format=json` and `--format json` are equivalent. Add `-help` to any command for its usage.
+Options take one dash or two, so `-format=json` and `--format json` are equivalent.
+Add `-help` to any command for its usage.
 
-The client reads the server's address from `BAO_ADDR`, the CA from `BAO_CACERT` and the token from `BAO_TOKEN`. Without that variable,
+The client reads the server's address from `BAO_ADDR`, the CA from `BAO_CACERT` and the token from `BAO_TOKEN`.
+Without that variable,
 it uses the token that `holdfast login` saved. Each `BAO_` variable can also be spelled with `VAULT_`.
 
 | Exit status | Meaning |
 |---|---|
 | 0 | Success |
 | 1 | Wrong usage, an invalid configuration or a local failure |
-| 2 | The server rejected the request or was unreachable, or the item does not exist. For `status`: the server is sealed |
+| 2 | The server rejected the request or was unreachable, or the item does not exist. \
+For `status`: the server is sealed |
 | 127 | Unknown command |
 """
 
@@ -81,7 +84,9 @@ def section(context: click.Context, shared: list[str]) -> list[str]:
     command = context.command
     level = "##" if context.parent is context.find_root() else "###"
     paragraphs = [f"{level} {context.command_path}"]
-    paragraphs += [escape(text) for text in inspect.cleandoc(command.help or "").replace("\b", "").split("\n\n") if text]
+    paragraphs += [
+        escape(text) for text in inspect.cleandoc(command.help or "").replace("\b", "").split("\n\n") if text
+    ]
     if isinstance(command, click.Group):
         return paragraphs
     paragraphs.append(f"```text\n{' '.join([context.command_path, *command.collect_usage_pieces(context)])}\n```")
@@ -97,11 +102,19 @@ def section(context: click.Context, shared: list[str]) -> list[str]:
 def page() -> str:
     """Render the whole page."""
     contexts = list(walk(click.Context(cli, info_name="holdfast")))
-    clients = [option_rows(context) for context in contexts if any(parameter.name == "address" for parameter in context.command.params)]
+    clients = [
+        option_rows(context)
+        for context in contexts
+        if any(parameter.name == "address" for parameter in context.command.params)
+    ]
     shared = [row for row in clients[0] if all(row in rows for rows in clients)]
     names = [context.info_name for context in contexts if context.parent is context.find_root()]
     paragraphs = ["Commands: " + ", ".join(f"[`{name}`](#holdfast-{name})" for name in names) + "."]
-    paragraphs += ["## Connection options", "Every command that contacts a server accepts these options.", table(shared)]
+    paragraphs += [
+        "## Connection options",
+        "Every command that contacts a server accepts these options.",
+        table(shared),
+    ]
     for context in contexts:
         paragraphs += section(context, shared)
     return INTRODUCTION + "\n" + "\n\n".join(paragraphs) + "\n"

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.generate.openbao_fields URL` records the fields that an OpenBao declares, for the module migration_check.
+"""`python -m tools.generate.openbao_fields URL` records the fields that an OpenBao declares, for the module
+migration_check.
 
 Use a server of `bao server -dev`, with its root token in BAO_TOKEN.
 """
@@ -45,9 +46,9 @@ def main(url: str) -> None:
     with Reader(Client(url, Settings(token=os.environ["BAO_TOKEN"], given=(url,)))) as reader:
         lines = [HEADER % reader.version]
         for route, names in sorted(fields(reader).items()):
-            text = "\n".join(f"        {line}" for line in textwrap.wrap(" ".join(names), 130))
+            text = "\n".join(f"        {line}" for line in textwrap.wrap(" ".join(names), 112))
             short = f'    "{route}": "{" ".join(names)}",\n'
-            lines.append(short if len(short) <= 140 else f'    "{route}": """\n{text}\n    """,\n')
+            lines.append(short if len(short) <= 120 else f'    "{route}": """\n{text}\n    """,\n')
     PATH.write_text("".join([*lines, FOOTER]))
 
 

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Generate docs/variables.md, and each role's argument specification and table of variables.
 
-The page comes from plugins/plugin_utils/_inventory/variables.py. A role's variables come from the documentation of the module that it
-calls.
+The page comes from plugins/plugin_utils/_inventory/variables.py. A role's variables come from the documentation of the
+module that it calls.
 
     python3 -m tools.generate.role_docs [--check]
 
@@ -31,18 +31,22 @@ VARIABLES = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 <!-- Written by tools/generate/role_docs.py. -->
 # Playbook variables
 
-Set these variables in the inventory or with `-e`. A first cluster needs none of them, and most clusters need only these:
+Set these variables in the inventory or with `-e`.
+A first cluster needs none of them, and most clusters need only these:
 
 {common}
 
 ## All variables
 
-The playbooks reject a wrong type, or a name that is one typing error away from a known one, before they change anything.
+The playbooks reject a wrong type, or a name that is one typing error away from a known one,
+before they change anything.
 Any other unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
 A playbook also reads the variables of those that it includes: {included}.
-For the order in which token sources apply, see [Tokens and policies](tokens-and-policies.md#where-the-playbooks-find-the-token).
+For the order in which token sources apply, see
+[Tokens and policies](tokens-and-policies.md#where-the-playbooks-find-the-token).
 
-The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and their certificates. They are documented with the roles
+The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and their certificates.
+They are documented with the roles
 [holdfast_node](../roles/holdfast_node/README.md) and [holdfast_pki](../roles/holdfast_pki/README.md). A host with
 `holdfast_node_non_voter: true` joins as a non-voter, whichever join method it uses.
 
@@ -77,7 +81,8 @@ MORE = {
     "holdfast_pki": {
         "api_addr": (
             "str",
-            "The API address of a host, whose name or address its certificate is for. By default C(holdfast_node_api_addr).",
+            "The API address of a host, whose name or address its certificate is for. By default "
+            "C(holdfast_node_api_addr).",
         ),
         "subject_alt_names": ("list", "Further names of a host, as C(DNS:host) and C(IP:address)."),
     },
@@ -146,12 +151,16 @@ def specification(role: str) -> str:
     about = documentation(role)
     main = {
         "short_description": about["short_description"],
-        "description": [re.sub(r"\b[OM]\(([^)]*)\)", r"C(\1)", text) for text in about["description"] if "P(" not in text],
+        "description": [
+            re.sub(r"\b[OM]\(([^)]*)\)", r"C(\1)", text) for text in about["description"] if "P(" not in text
+        ],
         "author": ["The holdfast developers"],
         "version_added": "0.1.0",
         "options": {name: _without_template_default(entry) for name, entry in options(role).items()},
     }
-    return HEAD.format(role=role) + yaml.dump({"argument_specs": {"main": main}}, Dumper=Dumper, sort_keys=False, width=120)
+    return HEAD.format(role=role) + yaml.dump(
+        {"argument_specs": {"main": main}}, Dumper=Dumper, sort_keys=False, width=90
+    )
 
 
 def _without_template_default(entry: dict[str, t.Any]) -> dict[str, t.Any]:
@@ -171,7 +180,8 @@ def table(role: str) -> str:
         default = entry.get("default", "")
         shown = str(default).lower() if isinstance(default, bool) else str(default)
         cells = [f"`{name}`", f"`{shown}`" if shown else "", text]
-        rows.append("| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |")  # A Jinja filter would end the cell.
+        # A Jinja filter would end the cell.
+        rows.append("| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |")
     return "\n".join(rows) + "\n"
 
 
@@ -181,9 +191,14 @@ def variables() -> str:
     known = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables")
     rows = ["| Variable | Type | Default | Playbooks | Meaning |", "|---|---|---|---|---|"]
     for name, setting in known.SETTINGS.items():
-        text = setting.about + (f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else "")
+        text = setting.about + (
+            f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else ""
+        )
         rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {setting.playbooks} | {text} |")
-    taken = ["| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other)) for name, other in known.ROLE_ONLY.items()]
+    taken = [
+        "| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other))
+        for name, other in known.ROLE_ONLY.items()
+    ]
     common = "\n".join(f"- `{name}`: {use}" for name, use in COMMON.items())
     included = ", ".join(f"`{name}` ({', '.join(parts)})" for name, parts in sorted(known.INCLUDED.items()))
     return VARIABLES.format(common=common, included=included) + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
@@ -201,7 +216,9 @@ def main() -> int:
         readme = (place / "README.md").read_text()
         wanted = {
             place / "meta" / "argument_specs.yml": specification(role),
-            place / "README.md": re.sub(r"(?s)\| Variable \|.*?\n(?!\|)", lambda _found, role=role: table(role), readme, count=1),  # type: ignore[misc]
+            place / "README.md": re.sub(
+                r"(?s)\| Variable \|.*?\n(?!\|)", lambda _found, role=role: table(role), readme, count=1
+            ),  # type: ignore[misc]
         }
         for path, text in wanted.items():
             if path.read_text() != text:
@@ -209,7 +226,10 @@ def main() -> int:
                 if "--check" not in sys.argv:
                     path.write_text(text)
     if stale:
-        print("written: " if "--check" not in sys.argv else "stale, run python -m tools.generate.role_docs: ", ", ".join(stale))
+        print(
+            "written: " if "--check" not in sys.argv else "stale, run python -m tools.generate.role_docs: ",
+            ", ".join(stale),
+        )
     return int(bool(stale) and "--check" in sys.argv)
 
 

@@ -70,12 +70,16 @@ TOP = Block(
         "pid_file": "The file to write the process ID to",
         "disable_mlock": (
             "",
-            "If `false`, the server starts only if it can lock its keys in memory. If `true`, it does not try. If unset, it tries",
+            "If `false`, the server starts only if it can lock its keys in memory. If `true`, it does not try. If "
+            "unset, it tries",
         ),
         "disable_clustering": ("false", "`true` is rejected if the servers form a cluster"),
         "enable_response_header_hostname": "Adds `X-Vault-Hostname` to responses",
         "enable_response_header_raft_node_id": "Adds `X-Vault-Raft-Node-ID` to responses",
-        "unsafe_allow_api_audit_creation": ("false", "Allows enabling [audit devices](audit.md) through the API. Reloadable"),
+        "unsafe_allow_api_audit_creation": (
+            "false",
+            "Allows enabling [audit devices](audit.md) through the API. Reloadable",
+        ),
         "allow_audit_log_prefixing": ("false", "Allows the `prefix` option of audit devices. Reloadable"),
     },
     environment.TOP_LEVEL,
@@ -97,7 +101,9 @@ LISTENER = Block(
         "tls_require_and_verify_client_cert": "Rejects clients without a certificate from that CA",
         "tls_disable_client_certs": "Does not request client certificates",
         "max_request_size": "The maximum body size in bytes, for requests with a valid token",
-        "max_request_json_memory": "The maximum estimated memory for a JSON body, in bytes. A negative value means no limit",
+        "max_request_json_memory": (
+            "The maximum estimated memory for a JSON body, in bytes. A negative value means no limit"
+        ),
         "max_request_json_strings": "The maximum number of strings in a JSON body. A negative value means no limit",
         "max_request_duration": "The time limit for a request",
         "http_read_timeout": "The time limit for reading a body, from its first byte to its last",
@@ -106,9 +112,15 @@ LISTENER = Block(
         "http_idle_timeout": "How long a connection may be idle between requests",
         "disable_unauthed_generate_root_endpoints": "If `false`, the unseal keys alone can "
         "[generate a root token](tokens-and-policies.md#the-root-token). Reloadable",
-        "disable_unauthed_rekey_endpoints": ("true", "If `false`, the unseal keys alone can authorise a rekey (`sys/rekey`). Reloadable"),
+        "disable_unauthed_rekey_endpoints": (
+            "true",
+            "If `false`, the unseal keys alone can authorise a rekey (`sys/rekey`). Reloadable",
+        ),
         "custom_response_headers": ("", "Extra headers by status, such as `default`, `4xx` or `404`. Reloadable"),
-        "x_forwarded_for_authorized_addrs": ("", "The addresses or networks of proxies whose `X-Forwarded-For` header is trusted"),
+        "x_forwarded_for_authorized_addrs": (
+            "",
+            "The addresses or networks of proxies whose `X-Forwarded-For` header is trusted",
+        ),
         "x_forwarded_for_hop_skips": "The number of trailing addresses in that header that are also proxies",
         "x_forwarded_for_reject_not_present": "Rejects requests without that header",
         "x_forwarded_for_reject_not_authorized": "Rejects requests that send that header from any other address",
@@ -119,7 +131,9 @@ LISTENER_TELEMETRY = Block(
     telemetry.LISTENER_KEYS,
     (Listener,),
     {
-        "unauthenticated_metrics_access": "Allows reading [metrics](monitoring.md#access-to-metrics) on this listener without a token",
+        "unauthenticated_metrics_access": (
+            "Allows reading [metrics](monitoring.md#access-to-metrics) on this listener without a token"
+        ),
         "disallow_metrics": "Disables metrics on this listener",
     },
 )
@@ -143,7 +157,9 @@ LOCKOUT = Block(
         "Label the block `userpass`, `approle` or `all`",
         "lockout_duration": "How long a lockout lasts",
         "lockout_counter_reset": "The time without a failure after which the count is reset",
-        "disable_lockout": "Disables lockouts. The environment variable overrides all blocks and mounts, even if it is `false`",
+        "disable_lockout": (
+            "Disables lockouts. The environment variable overrides all blocks and mounts, even if it is `false`"
+        ),
     },
     {"DISABLE_USER_LOCKOUT": "disable_lockout"},
 )
@@ -163,7 +179,9 @@ RAFT = Block(
         "max_entry_size": "The maximum size of a value, in bytes",
         "max_transaction_size": ("8388608, or 8 times `max_entry_size`", "The maximum size of a transaction, in bytes"),
         "autopilot_update_interval": "How often autopilot checks the servers",
-        "lease_reads": "Serves reads without contacting a quorum. This [relies on the clocks](decisions/0006-lease-reads.md)",
+        "lease_reads": (
+            "Serves reads without contacting a quorum. This [relies on the clocks](decisions/0006-lease-reads.md)"
+        ),
     },
     environment.RAFT,
 )
@@ -199,12 +217,18 @@ POSTGRESQL = Block(
         "max_parallel": "The maximum number of connections. OpenBao uses 128, but one event loop needs fewer",
         "max_idle_connections": "The number of idle connections to keep open",
         "max_connect_retries": "The number of connection attempts at startup, 1.5 s apart",
-        "skip_create_table": "If `true`, the tables must already exist. Otherwise the error shows the statements that create them",
+        "skip_create_table": (
+            "If `true`, the tables must already exist. Otherwise the error shows the statements that create them"
+        ),
         "ha_enabled": (
             "false",
-            "Lets [several servers](storage.md#several-servers-with-ha_enabled) share the table. Ignored with `ha_storage`",
+            "Lets [several servers](storage.md#several-servers-with-ha_enabled) share the table. Ignored with "
+            "`ha_storage`",
         ),
-        "ha_table": ("openbao_ha_locks", "The table for the leader lock. It must differ from `table` and `<table>_fence`"),
+        "ha_table": (
+            "openbao_ha_locks",
+            "The table for the leader lock. It must differ from `table` and `<table>_fence`",
+        ),
     },
     postgresql._ENVIRONMENT,
 )
@@ -216,8 +240,8 @@ STATIC = Block(
         "current_key_id": ("required", "The permanent ID of `current_key`. Each key needs its own ID"),
         "current_key": (
             "required",
-            "A 32-byte key: `file://PATH`, `env://NAME`, or the key in hex or base64. A file may also contain the raw bytes. A "
-            "path may start with `$CREDENTIALS_DIRECTORY`",
+            "A 32-byte key: `file://PATH`, `env://NAME`, or the key in hex or base64. A file may also contain the raw "
+            "bytes. A path may start with `$CREDENTIALS_DIRECTORY`",
         ),
         "previous_key_id": ("", "The ID of `previous_key`"),
         "previous_key": ("", "The old key, during a [key rotation](rekey.md#rotate-the-seal-key-by-hand)"),
@@ -262,8 +286,8 @@ AWSKMS = Block(
         "endpoint": ("the region's", "The URL of KMS, such as a VPC endpoint. `AWS_KMS_ENDPOINT` overrides it"),
         "access_key": (
             "found by boto3",
-            "`file://PATH`, `env://NAME`, or the access key ID itself. If unset, `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` "
-            "and `AWS_SESSION_TOKEN` apply, then the shared files, then the instance role",
+            "`file://PATH`, `env://NAME`, or the access key ID itself. If unset, `AWS_ACCESS_KEY_ID`, "
+            "`AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN` apply, then the shared files, then the instance role",
         ),
         "secret_key": ("", "The secret access key, in the same forms"),
         "session_token": ("", "The session token, in the same forms"),
@@ -285,7 +309,9 @@ def shown(value: t.Any, kind: str) -> str:
 
 def defaults(settings: t.Iterable[t.Any]) -> dict[str, t.Any]:
     """Collect the defaults of the dataclasses' fields. If several have the same field, the first wins."""
-    fields = [field for found in settings for field in dataclasses.fields(found) if field.default is not dataclasses.MISSING]
+    fields = [
+        field for found in settings for field in dataclasses.fields(found) if field.default is not dataclasses.MISSING
+    ]
     return {field.name: field.default for field in reversed(fields)}
 
 
@@ -293,7 +319,8 @@ def table(block: Block) -> str:
     """Render one block. Exit if the parser's keys differ from the described keys."""
     if differing := set(block.keys) ^ set(block.about):
         sys.exit(
-            f"tools/generate/server_docs.py: {block.title}: these keys need both a parser and a description: {', '.join(sorted(differing))}"
+            f"tools/generate/server_docs.py: {block.title}: these keys need both a parser and a description: "
+            f"{', '.join(sorted(differing))}"
         )
     known = defaults(block.settings)
     rows = [f"### {block.title}\n", "| Key | Type | Default | Meaning |", "|---|---|---|---|"]
@@ -325,13 +352,15 @@ def without_effect() -> str:
     return "\n".join(
         [
             "### Unsupported settings\n",
-            "These OpenBao and Vault settings request a protection that holdfast lacks, so the server refuses to start with them:\n",
+            "These OpenBao and Vault settings request a protection that holdfast lacks, so the server refuses to "
+            "start with them:\n",
             "| Setting | Reason |",
             "|---|---|",
             *refused,
-            f"| `audit` of another type | the supported [audit devices](audit.md) are: {', '.join(f'`{name}`' for name in DEVICES)} |",
-            "\nAll other unsupported settings are ignored. The server lists them in its log at startup, unless it already "
-            "behaves as they request. "
+            "| `audit` of another type | the supported [audit devices](audit.md) are: "
+            f"{', '.join(f'`{name}`' for name in DEVICES)} |",
+            "\nAll other unsupported settings are ignored. The server lists them in its log at startup, "
+            "unless it already behaves as they request. "
             f'In `storage "raft"`, it ignores {", ".join(f"`{name}`" for name in UNUSED)}.',
         ]
     )

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.generate.site_pages DIRECTORY`: build the documentation site from the Markdown pages and the plugins' documentation.
+"""`python -m tools.generate.site_pages DIRECTORY`: build the documentation site from the Markdown pages and the
+plugins' documentation.
 
 Run it with a Python that has the packages of NEEDS (`make docs` does).
 """
@@ -31,7 +32,8 @@ CONF = """
 project = "holdfast.raft"
 extensions = ["myst_parser", "sphinx_antsibull_ext"]
 html_theme = "sphinx_ansible_theme"
-html_theme_options = {"display_version": False, "titles_only": True, "show_extranav": False, "show_rtd_ethical_ads": False}
+html_theme_options = {"display_version": False, "titles_only": True,
+                      "show_extranav": False, "show_rtd_ethical_ads": False}
 html_title = project
 html_use_smartypants = False
 myst_heading_anchors = 4
@@ -46,7 +48,8 @@ html_css_files = ["tables.css"]
 """
 # The theme does not wrap table cells, so long rows would run off the page.
 CSS = """
-.wy-table-responsive table td, .wy-table-responsive table th { white-space: normal !important; vertical-align: top !important; }
+.wy-table-responsive table td,
+.wy-table-responsive table th { white-space: normal !important; vertical-align: top !important; }
 .wy-nav-content { max-width: 70em; }
 """
 # The theme's link to the home page is a fixed address, which would be wrong in subdirectories.
@@ -155,7 +158,14 @@ def add_toctree(page: pathlib.Path, option: str, entries: list[str]) -> None:
 
 def copy_sources(source: pathlib.Path) -> None:
     """Copy the pages and the files that they link to, and add the Sphinx configuration and the navigation."""
-    patterns = ["*.md", "docs/images/*", "examples/*", "inventories/example.yml", "inventories/openbao.yml", "monitoring/*"]
+    patterns = [
+        "*.md",
+        "docs/images/*",
+        "examples/*",
+        "inventories/example.yml",
+        "inventories/openbao.yml",
+        "monitoring/*",
+    ]
     checkout.copy(checkout.files(*patterns, tracked=True), source)
     (source / "conf.py").write_text(CONF)
     for name, text in {"static/tables.css": CSS, "templates/extrabody.html": HEADER}.items():
@@ -194,7 +204,11 @@ def main(directory: pathlib.Path) -> int:
     shutil.rmtree(directory, ignore_errors=True)
     copy_sources(source)
     (source / "reference").mkdir()
-    environment = {**os.environ, "ANSIBLE_COLLECTIONS_PATH": str(ROOT / "build"), "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
+    environment = {
+        **os.environ,
+        "ANSIBLE_COLLECTIONS_PATH": str(ROOT / "build"),
+        "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}",
+    }
     antsibull = [programs / "antsibull-docs", "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
     subprocess.run([*antsibull, "--dest-dir", source / "reference", "holdfast.raft"], env=environment, check=True)
     sphinx = [sys.executable, "-m", "sphinx", "-q", "-b", "html", source, site]

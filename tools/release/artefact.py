@@ -3,8 +3,8 @@
 
     python -m tools.release.artefact [--without-wheels] DIRECTORY
 
-`ansible-galaxy collection build` also packs untracked files, such as inventories with tokens. The script therefore runs it on a copy that
-contains only the tracked files and the wheels from `make dist`.
+`ansible-galaxy collection build` also packs untracked files, such as inventories with tokens. The script therefore runs
+it on a copy that contains only the tracked files and the wheels from `make dist`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,10 @@ def known(root: pathlib.Path, *options: str) -> list[str]:
     """Return the files that `git ls-files` lists with `options`: by default, the tracked files. Exit if git fails."""
     done = subprocess.run(["git", "ls-files", "-z", *options], cwd=root, capture_output=True, text=True, check=False)
     if done.returncode:
-        sys.exit(f"what belongs to the collection cannot be told from other files: {done.stderr.strip()}. Build it in a clone")
+        sys.exit(
+            f"what belongs to the collection cannot be told from other files: {done.stderr.strip()}. Build it in a "
+            "clone"
+        )
     return [name for name in done.stdout.split("\0") if (root / name).is_file()]
 
 
@@ -48,7 +51,11 @@ def build(root: pathlib.Path, place: pathlib.Path, wheels: bool = True, names: t
         if wheels:
             checkout.copy([str(path.relative_to(root)) for path in root.glob(WHEELS)], copy, root)
         made = pathlib.Path(work, "made")
-        subprocess.run([program, "collection", "build", "--output-path", str(made), str(copy)], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [program, "collection", "build", "--output-path", str(made), str(copy)],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
         (artefact,) = made.iterdir()
         place.mkdir(parents=True, exist_ok=True)
         return pathlib.Path(shutil.copy(artefact, place))

@@ -3,8 +3,8 @@
 
     python -m tools.release.checks CHECK [ARGUMENT…]
 
-Working files go to .state/gates, except those that ansible-test stores in ~/.ansible/test. A check that needs a missing Python version or
-program is reported and skipped.
+Working files go to .state/gates, except those that ansible-test stores in ~/.ansible/test. A check that needs a missing
+Python version or program is reported and skipped.
 """
 
 from __future__ import annotations
@@ -36,7 +36,9 @@ CORES = {
     "2.21": ("3.12", "3.13", "3.14"),
     "2.22": ("3.13", "3.14"),
 }
-UNIT = tuple(line for line in (ROOT / "tests/unit/requirements.txt").read_text().splitlines() if not line.startswith("#"))
+UNIT = tuple(
+    line for line in (ROOT / "tests/unit/requirements.txt").read_text().splitlines() if not line.startswith("#")
+)
 # ansible-test downloads a pip installer from its own server. This replacement needs only a package index.
 GET_PIP = pathlib.Path.home() / ".ansible" / "test" / "cache" / "get_pip_24_2.py"
 BOOTSTRAP = """import subprocess, sys
@@ -52,29 +54,49 @@ OPENTOFU = ("opentofu=1.11.5", "terraform-provider-vault=5.9.0")
 TYPESCRIPT = "typescript@5.9.3"
 HVAC_TESTS = (  # Required by the tests of hvac 2.4.0. Its mock of an OpenID provider needs the second line.
     *("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests"),
-    *("flask==3.1.3", "werkzeug==3.1.9", "flask-sqlalchemy==3.1.1", "sqlalchemy==2.1.3", "authlib==1.6.9", "jwcrypto==1.5.6"),
+    *(
+        "flask==3.1.3",
+        "werkzeug==3.1.9",
+        "flask-sqlalchemy==3.1.1",
+        "sqlalchemy==2.1.3",
+        "authlib==1.6.9",
+        "jwcrypto==1.5.6",
+    ),
 )
 
 
 def run(*command: str | pathlib.Path, directory: pathlib.Path = ROOT, **environment: str) -> bool:
     """Run a command without capturing its output, and return whether it succeeded."""
     print("+", *command, flush=True)
-    return subprocess.run([str(word) for word in command], cwd=directory, env={**os.environ, **environment}, check=False).returncode == 0
+    return (
+        subprocess.run(
+            [str(word) for word in command], cwd=directory, env={**os.environ, **environment}, check=False
+        ).returncode
+        == 0
+    )
 
 
 def venv(name: str, *packages: str, python: str = sys.executable) -> pathlib.Path:
-    """Return the bin directory of a venv with these packages. Create the venv if necessary, or raise CalledProcessError."""
+    """Return the bin directory of a venv with these packages.
+
+    Create the venv if necessary, or raise CalledProcessError.
+    """
     place, mark = PLACE / name, PLACE / name / "made-of"
     if not mark.exists() or mark.read_text() != " ".join(packages):
         shutil.rmtree(place, ignore_errors=True)
         subprocess.run([python, "-m", "venv", str(place)], check=True)
-        subprocess.run([str(place / "bin" / "pip"), "install", "--quiet", "--disable-pip-version-check", *packages], check=True)
+        subprocess.run(
+            [str(place / "bin" / "pip"), "install", "--quiet", "--disable-pip-version-check", *packages], check=True
+        )
         mark.write_text(" ".join(packages))
     return place / "bin"
 
 
 def job_image() -> pathlib.Path:
-    """Return the bin directory of a venv with the job image's packages. If the image's Python is missing, use a compatible one."""
+    """Return the bin directory of a venv with the job image's packages.
+
+    If the image's Python is missing, use a compatible one.
+    """
     has = yaml.safe_load((ROOT / "awx" / "execution-environment.yml").read_text())["dependencies"]
     core, runner = (has[name]["package_pip"] for name in ("ansible_core", "ansible_runner"))
     own = python(has["python_interpreter"]["package_system"].removeprefix("python"))
@@ -109,7 +131,8 @@ def sanity_of_artefact() -> bool:
     tree = PLACE / "tree" / "ansible_collections" / "holdfast" / "raft"
     shutil.rmtree(PLACE / "tree", ignore_errors=True)
     tree.mkdir(parents=True)
-    subprocess.run(["tar", "-xzf", artefact(), "-C", tree], check=True)  # tarfile's filters need Python 3.11.4, and Debian 12 has 3.11.2.
+    # tarfile's filters need Python 3.11.4, and Debian 12 has 3.11.2.
+    subprocess.run(["tar", "-xzf", artefact(), "-C", tree], check=True)
     prepare(tree)
     return ansible_test("sanity", tree, "--requirements", "--exclude=node/")
 
@@ -143,16 +166,31 @@ def ansible_test(kind: str, tree: pathlib.Path, *options: str, packages: tuple[s
 
 def integration() -> bool:
     tree = checkout()
-    (tree / "tests/integration/integration_config.yml").write_text(f"holdfast_node_archive: {build_archive(ROOT / '.state' / 'cache')}\n")
+    (tree / "tests/integration/integration_config.yml").write_text(
+        f"holdfast_node_archive: {build_archive(ROOT / '.state' / 'cache')}\n"
+    )
     return ansible_test("integration", tree, packages=("requests", "cryptography"))
 
 
 def ee() -> bool:
-    """Check the execution environment's definition and requirements. The image is not built, because that needs a registry."""
+    """Check the execution environment's definition and requirements.
+
+    The image is not built, because that needs a registry.
+    """
     programs = venv("builder", BUILDER)
     with tempfile.TemporaryDirectory() as work:
         galaxy = pathlib.Path(sys.executable).parent / "ansible-galaxy"
-        installed = run(galaxy, "collection", "install", "--offline", "--force", "-p", work, artefact(), ANSIBLE_COLLECTIONS_PATH=work)
+        installed = run(
+            galaxy,
+            "collection",
+            "install",
+            "--offline",
+            "--force",
+            "-p",
+            work,
+            artefact(),
+            ANSIBLE_COLLECTIONS_PATH=work,
+        )
         command = [str(programs / "ansible-builder"), "introspect", work]
         found = subprocess.run(command, capture_output=True, text=True, check=False).stdout
         wanted = (ROOT / "meta/ee-requirements.txt").read_text().split()
@@ -168,7 +206,12 @@ def ee() -> bool:
 def importer() -> bool:
     programs = venv("importer", "galaxy-importer==0.4.44", "ansible-core==2.19.*")
     return run(
-        programs / "python", "-m", "galaxy_importer.main", artefact(), directory=PLACE, PATH=f"{programs}{os.pathsep}{os.environ['PATH']}"
+        programs / "python",
+        "-m",
+        "galaxy_importer.main",
+        artefact(),
+        directory=PLACE,
+        PATH=f"{programs}{os.pathsep}{os.environ['PATH']}",
     )
 
 
@@ -176,7 +219,10 @@ def collections() -> str:
     """Return the directory with the third-party collections. Install them if necessary, or raise CalledProcessError."""
     place = PLACE / "collections"
     if not place.exists():
-        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(place), COLLECTIONS], check=True)
+        subprocess.run(
+            [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(place), COLLECTIONS],
+            check=True,
+        )
     return str(place)
 
 
@@ -186,7 +232,10 @@ def awx(*tests: str) -> bool:
 
 def clients(*tests: str) -> bool:
     """Run the client tests. Tests whose client is unavailable are skipped with a reason."""
-    found = {"HOLDFAST_CLIENT_COLLECTIONS": collections(), "VAULT_BIN": os.environ.get("VAULT_BIN") or live_server.vault()}
+    found = {
+        "HOLDFAST_CLIENT_COLLECTIONS": collections(),
+        "VAULT_BIN": os.environ.get("VAULT_BIN") or live_server.vault(),
+    }
     if os.environ.get("HVAC_SOURCE"):
         found["HVAC_PYTHON"] = str(venv("hvac", *HVAC_TESTS) / "python")
     return run(sys.executable, "-m", "pytest", "-q", "-rfEs", *tests, **found)
@@ -198,8 +247,23 @@ def ui() -> bool:
         print("ui: skipped, there is no npm", flush=True)
         return True
     options = ("--noEmit", "--checkJs", "--strict", "--noUnusedLocals", "--target", "es2023", "--module", "es2022")
-    compiler = ("npm", "exec", "--yes", "--no-update-notifier", "--ignore-scripts", f"--package={TYPESCRIPT}", "--", "tsc")
-    typed = run(*compiler, *options, "node/src/holdfast/ui/app.js", npm_config_cache=str(PLACE / "npm"), npm_config_audit="false")
+    compiler = (
+        "npm",
+        "exec",
+        "--yes",
+        "--no-update-notifier",
+        "--ignore-scripts",
+        f"--package={TYPESCRIPT}",
+        "--",
+        "tsc",
+    )
+    typed = run(
+        *compiler,
+        *options,
+        "node/src/holdfast/ui/app.js",
+        npm_config_cache=str(PLACE / "npm"),
+        npm_config_audit="false",
+    )
     return run(sys.executable, "-m", "pytest", "-q", "-rfEs", SIGN_IN_TESTS) and typed
 
 
@@ -237,7 +301,10 @@ def _of_pyenv(name: str) -> str:
 def core(version: str, *tests: str) -> bool:
     """Run the plugins' unit tests on an ansible-core version, or report that no Python for it is installed."""
     if not (found := python_for(version)):
-        print(f"ansible-core-{version}: skipped, it needs Python {CORES[version][0]}, which is not on this machine", flush=True)
+        print(
+            f"ansible-core-{version}: skipped, it needs Python {CORES[version][0]}, which is not on this machine",
+            flush=True,
+        )
         return True
     programs = venv(f"core-{version}", f"ansible-core=={version}.*", *UNIT, python=found)
     search = os.pathsep.join([str(programs), os.environ["PATH"]])
@@ -249,7 +316,11 @@ def documents() -> bool:
     lint = ("lint-collection-docs", "--plugin-docs", "--validate-collection-refs=all")
     search = f"{programs}{os.pathsep}{os.environ['PATH']}"
     linted = run(
-        programs / "antsibull-docs", *lint, checkout("documented"), PATH=search, ANSIBLE_COLLECTIONS_PATH=str(PLACE / "documented")
+        programs / "antsibull-docs",
+        *lint,
+        checkout("documented"),
+        PATH=search,
+        ANSIBLE_COLLECTIONS_PATH=str(PLACE / "documented"),
     )
     return run(programs / "python", "-m", "tools.generate.site_pages", ROOT / "build" / "site") and linted
 

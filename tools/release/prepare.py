@@ -13,7 +13,10 @@ GALAXY = pathlib.Path(__file__).resolve().parents[2] / "galaxy.yml"
 
 
 def named(text: str, repository: str) -> str:
-    """Return the text of galaxy.yml with its links set to `repository`. Raise ValueError if that is not a public repository URL."""
+    """Return the text of galaxy.yml with its links set to `repository`.
+
+    Raise ValueError if that is not a public repository URL.
+    """
     parts = urlsplit(repository)
     if parts.scheme != "https" or not parts.path.strip("/") or (parts.hostname or "").partition(".")[0] == "example":
         raise ValueError(f"{repository or 'nothing'} is no public repository: give its address as REPOSITORY=https://…")

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A script that prints the version. It fails if galaxy.yml, pyproject.toml, the server's `__version__` and AWX's image disagree."""
+"""A script that prints the version.
+
+It fails if galaxy.yml, pyproject.toml, the server's `__version__` and AWX's image disagree.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,9 @@ def versions(root: pathlib.Path) -> dict[str, str]:
 def main() -> None:
     found = versions(ROOT)
     if len(set(found.values())) != 1 or "" in found.values():
-        sys.exit("the version differs: " + ", ".join(f"{place} has {version or 'none'}" for place, version in found.items()))
+        sys.exit(
+            "the version differs: " + ", ".join(f"{place} has {version or 'none'}" for place, version in found.items())
+        )
     print(next(iter(found.values())))
 
 

@@ -7,7 +7,9 @@ all:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     holdfast_cluster_name: local
     holdfast_clean: local
-    holdfast_local_dir: "{{ lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') | default(inventory_dir ~ '/../.state/local', true) | realpath }}"
+    holdfast_local_dir: >-
+      {{ lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') | default(inventory_dir ~ '/../.state/local', true)
+      | realpath }}
     holdfast_node_archive: "{{ lookup('ansible.builtin.env', 'HOLDFAST_NODE_ARCHIVE') | default('auto', true) }}"
     holdfast_node_archive_cache: "{{ inventory_dir }}/../.state/cache"
   children:

@@ -15,9 +15,15 @@
         path: "{{ item }}"
       register: left
       loop:
-        - "{{ lookup('holdfast.raft.local_defaults').holdfast_node_prefix | default(holdfast_node_prefix) | default('/opt/holdfast') }}"
-        - "{{ lookup('holdfast.raft.local_defaults').holdfast_node_config_dir | default(holdfast_node_config_dir) | default('/etc/holdfast') }}"
-        - "{{ lookup('holdfast.raft.local_defaults').holdfast_node_data_dir | default(holdfast_node_data_dir) | default('/var/lib/holdfast') }}"
+        - >-
+          {{ lookup('holdfast.raft.local_defaults').holdfast_node_prefix | default(holdfast_node_prefix)
+          | default('/opt/holdfast') }}
+        - >-
+          {{ lookup('holdfast.raft.local_defaults').holdfast_node_config_dir | default(holdfast_node_config_dir)
+          | default('/etc/holdfast') }}
+        - >-
+          {{ lookup('holdfast.raft.local_defaults').holdfast_node_data_dir | default(holdfast_node_data_dir)
+          | default('/var/lib/holdfast') }}
 
     - name: Make sure that it is nothing
       ansible.builtin.assert:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Replays of responses recorded from OpenBao 2.6.2. Those that need Raft storage are in unit/api/test_transcripts.py."""
+"""Replays of responses recorded from OpenBao 2.6.2.
+
+Those that need Raft storage are in unit/api/test_transcripts.py.
+"""
 
 from __future__ import annotations
 

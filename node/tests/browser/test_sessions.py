@@ -20,7 +20,8 @@ CONTRAST = """() => {
     const colour = channels(getComputedStyle(element).backgroundColor);
     return colour[3] === 0 ? behind(element.parentElement) : colour;
   };
-  const texts = [...document.body.querySelectorAll("*")].filter((one) => [...one.childNodes].some((node) => node.data?.trim()));
+  const texts = [...document.body.querySelectorAll("*")]
+    .filter((one) => [...one.childNodes].some((node) => node.data?.trim()));
   const ratios = texts.map((one) => light(channels(getComputedStyle(one).color)) / light(behind(one)));
   return Math.min(...ratios.map((ratio) => Math.max(ratio, 1 / ratio)));
 }"""

@@ -97,7 +97,10 @@ class Connection:
 
 
 def uncertain(answer: Answer) -> bool:
-    """Return whether a failed write may have taken effect. The checker trusts that any other failure changed nothing."""
+    """Return whether a failed write may have taken effect.
+
+    The checker trusts that any other failure changed nothing.
+    """
     return answer.status == 0 or (answer.status >= 500 and b"outcome" in answer.body)
 
 
@@ -172,7 +175,10 @@ class Client(threading.Thread):
     def _call(
         self, server: Server, key: str, kind: str, argument: Any, path: str, body: Any, told: Callable[[Answer], Any]
     ) -> None:
-        """Send a request and record it. `told` extracts the result, or raises LookupError if the request had no effect."""
+        """Send a request and record it.
+
+        `told` extracts the result, or raises LookupError if the request had no effect.
+        """
         method = {READ: "GET", DELETE: "DELETE"}.get(kind, "POST")
         invoked = time.monotonic()
         answer = self._request(server, method, path, body, here=kind == READ and self._random.random() < 0.7)

@@ -152,7 +152,10 @@ def test_where_clients_find_their_ca_certificates(cli: Any, start_server: Callab
 
 def test_sighup_reloads_settings_that_need_no_restart(start_server: Callable[..., Any]) -> None:
     def text(more: str, headers: str) -> str:
-        return f'storage "inmem" {{}}\nlistener "tcp" {{\n address = "127.0.0.1:0"\n tls_disable = true\n{headers}\n}}\n{more}\n'
+        return (
+            f'storage "inmem" {{}}\nlistener "tcp" {{\n address = "127.0.0.1:0"\n tls_disable = true\n{headers}\n}}\n'
+            f"{more}\n"
+        )
 
     server = start_server(text('default_lease_ttl = "1h"', ""))
 

@@ -87,7 +87,10 @@ def test_the_leader_is_killed_between_two_unwraps(cluster: Cluster) -> None:
 
 
 def test_the_leader_is_killed_during_unwraps(cluster: Cluster) -> None:
-    """Unwrap each token on two servers and once more later. A secret may be lost only after an "outcome unknown" error."""
+    """Unwrap each token on two servers and once more later.
+
+    A secret may be lost only after an "outcome unknown" error.
+    """
     leader, root, servers = cluster.leader(), cluster.root(), cluster.running()
     tokens = [wrap(root) for _ in range(90)]
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Legitimate clients that run during a flood. They verify writes and measure each server's health latency and memory."""
+"""Legitimate clients that run during a flood.
+
+They verify writes and measure each server's health latency and memory.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,9 @@ class Writer:
         self.check(other)
 
     def check(self, server: Server) -> bool:
-        """Return whether the server responded, and assert that its value is not older than the last acknowledged one."""
+        """Return whether the server responded, and assert that its value is not older than the last acknowledged
+        one.
+        """
         answer = server.get(f"load/{self.key}", timeout=10.0)
         found = answer.data.get("n") if answer.status == 200 else 0 if answer.status == 404 else None
         if found is not None and not self.acknowledged <= found <= self.tried:

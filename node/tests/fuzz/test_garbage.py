@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that requests leave no reference cycles. The garbage collector runs rarely, and a cycle can hold a 1 MiB body."""
+"""Tests that requests leave no reference cycles.
+
+The garbage collector runs rarely, and a cycle can hold a 1 MiB body.
+"""
 
 from __future__ import annotations
 

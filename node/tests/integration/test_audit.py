@@ -147,7 +147,9 @@ def test_wrapped_secrets_and_credentials_appear_in_no_log_or_metric(make_cluster
 
 
 def test_a_standby_with_an_unregistered_audit_device_serves_no_reads(make_cluster: Make) -> None:
-    """This happens after restoring a snapshot that predates the audit block, until the leader stores the block again."""
+    """This happens after restoring a snapshot that predates the audit block, until the leader stores the block
+    again.
+    """
     cluster = make_cluster(2)
     leader, (standby,) = audited(cluster)
     configure(standby, {"main": log_of(standby), "other": "discard"})
@@ -161,7 +163,9 @@ def test_an_aborted_upload_is_not_a_server_error(make_cluster: Make) -> None:
     path = "sys/storage/raft/snapshot"
     with socket.create_connection(("127.0.0.1", server.api_port)) as client:
         client.sendall(
-            f"POST /v1/{path} HTTP/1.1\r\nHost: a\r\nX-Vault-Token: {server.token}\r\nContent-Length: 9\r\n\r\nx".encode()
+            (
+                f"POST /v1/{path} HTTP/1.1\r\nHost: a\r\nX-Vault-Token: {server.token}\r\nContent-Length: 9\r\n\r\nx"
+            ).encode()
         )
         wait_for(lambda: path in log_of(server).read_text(), "the request is logged")
     wait_for(lambda: log_of(server).read_text().count(path) == 2, "its end is logged")

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of `auto_join` with real servers. The mdns and srv providers are omitted because they query the host's network."""
+"""Tests of `auto_join` with real servers.
+
+The mdns and srv providers are omitted because they query the host's network.
+"""
 
 from __future__ import annotations
 

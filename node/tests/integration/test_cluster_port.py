@@ -44,7 +44,10 @@ Make = Callable[[int], ServerGroup]
 
 
 class Host:
-    """A leader of a cluster of one voter; `n3` is a member (non-voter), `n2` was removed. The test holds the CA's key."""
+    """A leader of a cluster of one voter; `n3` is a member (non-voter), `n2` was removed.
+
+    The test holds the CA's key.
+    """
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder

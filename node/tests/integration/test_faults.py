@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests with full disks, damaged files and badly timed kills. No acknowledged write is lost, and errors are readable."""
+"""Tests with full disks, damaged files and badly timed kills.
+
+No acknowledged write is lost, and errors are readable.
+"""
 
 from __future__ import annotations
 

@@ -229,9 +229,7 @@ def test_a_node_id_can_be_reused_once_its_member_is_gone(cluster: Callable[..., 
 
 
 @pytest.mark.parametrize("removed", [True, False])
-def test_a_replaced_server_cannot_return_under_its_old_name(
-    cluster: Callable[..., ServerGroup], removed: bool
-) -> None:
+def test_a_replaced_server_cannot_return_under_its_old_name(cluster: Callable[..., ServerGroup], removed: bool) -> None:
     """If only names were compared, the returning machine would count towards a quorum without having its successor's
     writes.
     """

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that requests whose work grows with the stored data do not block the event loop (see the `never_held` fixture)."""
+"""Tests that requests whose work grows with the stored data do not block the event loop (see the `never_held`
+fixture).
+"""
 
 from __future__ import annotations
 

@@ -29,7 +29,9 @@ class Model:
         raise ValueError(f"{type(self).__name__} does not know {operation.kind}")
 
     def passive(self, operation: Operation) -> bool:
-        """Return whether the operation only observes, so that a step which leaves the state unchanged affects no other."""
+        """Return whether the operation only observes, so that a step which leaves the state unchanged affects no
+        other.
+        """
         return False
 
     def view(self, state: Any) -> Hashable:
@@ -45,7 +47,9 @@ class Model:
         return None
 
     def blind(self, operation: Operation) -> bool:
-        """Return whether the operation is always possible and its resulting state is independent of the previous one."""
+        """Return whether the operation is always possible and its resulting state is independent of the previous
+        one.
+        """
         return False
 
     def excludes(self, operation: Operation) -> bool:
@@ -121,10 +125,12 @@ class Register(Model):
 
 
 class Versioned(Model):
-    """A secret of kv version 2: every write makes the next version. States: (version, value); (0, None) before the first.
+    """A secret of kv version 2: every write makes the next version.
 
-    read: result (version, value); value None when that version is deleted. write: argument the value, result the new version.
-    cas: argument (expected version, value), result the new version, or None when another version was found.
+    States: (version, value); (0, None) before the first.
+
+    read: result (version, value); value None when that version is deleted. write: argument the value, result the new
+    version. cas: argument (expected version, value), result the new version, or None when another version was found.
     delete: of the latest version, which stays the latest.
     """
 
@@ -181,10 +187,11 @@ class Versioned(Model):
 
 
 class Revisions(Model):
-    """A key of our storage: each write gets a revision, higher than all before, 0 for absent (Item in storage/types.py).
+    """A key of our storage: each write gets a revision, higher than all before, 0 for absent (Item in
+    storage/types.py).
 
-    States: (lowest, highest, value); the two revisions differ while only a later read can tell which one an unknown write got.
-    read: result (revision, value), (0, None) when absent. write: argument the value, result the revision.
+    States: (lowest, highest, value); the two revisions differ while only a later read can tell which one an unknown
+    write got. read: result (revision, value), (0, None) when absent. write: argument the value, result the revision.
     cas: argument (expected revision, value), result the revision, or None when another revision was found.
     delete: result its revision, or None when that was not told; the key is absent afterwards.
     """

@@ -168,9 +168,9 @@ class Search:
     def _settle(self, stack: list[_Frame], state: Any) -> None:
         """Forget the alternatives to the last blind write once nothing unplaced wants its view, nor the one before it.
 
-        In any order that works from there, the write and the operations that saw it can be moved to the front together: what
-        followed them cannot have needed their view, so it was blind itself, or needs what something later makes; and the same
-        holds of what comes first.
+        In any order that works from there, the write and the operations that saw it can be moved to the front together:
+        what followed them cannot have needed their view, so it was blind itself, or needs what something later makes;
+        and the same holds of what comes first.
         """
         if self._wanted[self._model.view(state)]:
             return

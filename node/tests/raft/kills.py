@@ -95,8 +95,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         found = run(Path(folder), writes, seed)
     print(
-        f"{found.acknowledged} acknowledged by {found.writers} writers in {found.seconds:.0f} s under {found.kills} kills and "
-        f"{found.pauses} pauses, {len(found.lost)} promises broken"
+        f"{found.acknowledged} acknowledged by {found.writers} writers in {found.seconds:.0f} s under {found.kills} "
+        f"kills and {found.pauses} pauses, {len(found.lost)} promises broken"
     )
     for sentence in found.lost:
         print(sentence)

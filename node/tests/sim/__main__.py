@@ -29,8 +29,8 @@ def main() -> int:
         if first == last or seed % 50 == 0:
             checks = world.checks
             print(
-                f"seed {seed}: {len(checks.acked)} acknowledged, {checks.reads} reads, {checks.last_committed} entries, "
-                f"{len(checks.leaders)} terms, {checks.restores} restores"
+                f"seed {seed}: {len(checks.acked)} acknowledged, {checks.reads} reads, {checks.last_committed} "
+                f"entries, {len(checks.leaders)} terms, {checks.restores} restores"
             )
     took = time.monotonic() - started
     print(f"{last - first + 1} seeds in {took:.1f} s, {len(failed)} failed: {failed}")

@@ -100,7 +100,9 @@ class Checks:
                 raise Violation(f"leader completeness: {node.id} leads term {term} with another entry {index}")
 
     def appended(self, node: Node, before: int, entry: Entry) -> None:
-        """Check log matching: entries with the same index and term have the same command and previous term (`before`)."""
+        """Check log matching: entries with the same index and term have the same command and previous term
+        (`before`).
+        """
         known = self.logged.setdefault((entry.index, entry.term), (before, entry.command))
         if known != (before, entry.command):
             raise Violation(f"log matching: {node.id} appends another entry {entry.index} of term {entry.term}")

@@ -50,7 +50,10 @@ def _put(data: bytearray, offset: int, piece: bytes) -> None:
 
 
 class SimDisk:
-    """Implements the Disk port. `crash_after` counts calls down to a PowerLoss, `error_after` to an EIO; `capacity` is in bytes."""
+    """Implements the Disk port.
+
+    `crash_after` counts calls down to a PowerLoss, `error_after` to an EIO; `capacity` is in bytes.
+    """
 
     def __init__(self, rng: random.Random, capacity: int = 1 << 40) -> None:
         self._rng = rng

@@ -51,7 +51,10 @@ class NewerRaft(Raft):
 
 
 class SimMachine:
-    """A state machine that maps each key to the number of its last write. Slow work completes after a simulated delay."""
+    """A state machine that maps each key to the number of its last write.
+
+    Slow work completes after a simulated delay.
+    """
 
     def __init__(self, node: Node) -> None:
         self.node = node

@@ -86,7 +86,9 @@ class Operator:
         self._try(step, then)
 
     def rejoin(self, node: Node, remove_first: bool | None = None) -> None:
-        """Wipe a server and let it join again, under the same id: after its removal, or in place of itself, perhaps elsewhere."""
+        """Wipe a server and let it join again, under the same id: after its removal, or in place of itself, perhaps
+        elsewhere.
+        """
         if self.busy:
             return
         self.busy = True

@@ -165,7 +165,9 @@ class Promises:
             raise Violation(f"{self.node.id}: a flush has ended, and {', '.join(volatile)} is not durable")
 
     def _committed(self, index: int) -> None:
-        """Check that a leader commits only what a quorum has on disk, and a follower only what a leader has committed."""
+        """Check that a leader commits only what a quorum has on disk, and a follower only what a leader has
+        committed.
+        """
         if self.over:
             return
         node, raft, facts = self.node, self.node.raft, self.node.world.facts

@@ -22,7 +22,10 @@ RECOVERY_EVERY = 3  # seeds per run with recoveries from quorum loss
 
 
 def run(seed: int, faults_for: float = 10.0) -> World:
-    """Run a seed's directed schedules and random faults, and return the last world. Raise Violation if a check fails."""
+    """Run a seed's directed schedules and random faults, and return the last world.
+
+    Raise Violation if a check fails.
+    """
     for number in range(seed * EACH, (seed + 1) * EACH):
         run_schedule(number)
     world = run_chaos(seed, faults_for)
@@ -188,8 +191,9 @@ def _describe(world: World) -> str:
     for node in world.nodes.values():
         raft = node.raft
         rows.append(
-            f"{node.id} up={node.up} lost={node.lost!r} term={raft.current_term} state={raft.state} last={raft.log.last} "
-            f"first={raft.log.first} commit={raft.commit} applied={raft.applied} busy={raft._replacing} removed={raft.removed} "
-            f"voters={sorted(raft.history.latest.voters)} leader={raft.leader_id}"
+            f"{node.id} up={node.up} lost={node.lost!r} term={raft.current_term} state={raft.state} "
+            f"last={raft.log.last} first={raft.log.first} commit={raft.commit} applied={raft.applied} "
+            f"busy={raft._replacing} removed={raft.removed} voters={sorted(raft.history.latest.voters)} "
+            f"leader={raft.leader_id}"
         )
     return "\n  " + "\n  ".join(rows)

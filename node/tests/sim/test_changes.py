@@ -20,7 +20,9 @@ from tests.sim.world import add_learner
 
 
 def test_an_uncommitted_change_is_not_reported_as_already_applied() -> None:
-    """Otherwise a wiped server could be started too early and vote for a candidate that lacks entries it acknowledged."""
+    """Otherwise a wiped server could be started too early and vote for a candidate that lacks entries it
+    acknowledged.
+    """
     stage = Stage(1, random.Random(1), 3)
     leader = stage.leader
     stage.world.isolate({leader.id})

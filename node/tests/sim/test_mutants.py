@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that the simulator catches every mutant. If a mutant's recorded seed no longer does, other seeds are searched."""
+"""Tests that the simulator catches every mutant.
+
+If a mutant's recorded seed no longer does, other seeds are searched.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Simulated clusters: a fixed set of seeds, and new ones for each version of the code. A failing one: `python -m tests.sim SEED`."""
+"""Simulated clusters: a fixed set of seeds, and new ones for each version of the code.
+
+A failing one: `python -m tests.sim SEED`.
+"""
 
 from __future__ import annotations
 

@@ -212,7 +212,8 @@ class Witness:
     def _check_majority(self, since: float, asker: set[str]) -> None:
         """Check that a quorum has confirmed this leader since `since`. The request itself counts for `asker`."""
         answered = {peer for peer, sent in self._confirmed.items() if sent >= since} | {self.node.id} | asker
-        # Any configuration since then may have been in force when they answered: the next leader needs one of them all the same.
+        # Any configuration since then may have been in force when they answered: the next leader needs one of them all
+        # the same.
         later = [until for until, _ in self._electorates[1:]] + [float("inf")]
         electorates = [voters for (_, voters), until in zip(self._electorates, later, strict=True) if until >= since]
         if not any(len(voters & answered) >= majority(voters) for voters in electorates):

@@ -293,7 +293,9 @@ class World:
         node.run(go)
 
     def _dated(self, leader: Node, old: Configuration, new: Configuration) -> Configuration:
-        """Return `new` with the key of each added member and the log index at which it joined, as `Replica.add` records them."""
+        """Return `new` with the key of each added member and the log index at which it joined, as `Replica.add` records
+        them.
+        """
 
         def dated(member: Member) -> Member:
             if member.key or member.node_id not in self.nodes:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Brings the snapshot holdfast_restore_from to the controller. A host downloads it, because the controller may not reach the target.
+# Brings the snapshot holdfast_restore_from to the controller. A host downloads it, because the controller may not reach
+# the target.
 - name: Fetch the stored snapshot
   holdfast.raft.snapshot_fetch:
     cluster_name: "{{ holdfast_plan.name }}"

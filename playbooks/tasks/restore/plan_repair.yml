@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Plans how steps/rejoin.yml brings back the followers that a restore has left behind. Fails if the operator has to do it.
+# Plans how steps/rejoin.yml brings back the followers that a restore has left behind. Fails if the operator has to do
+# it.
 - name: Inspect the hosts
   holdfast.raft.raft_host_info:
     location: "{{ _hf_location }}"

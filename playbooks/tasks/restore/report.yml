@@ -4,14 +4,15 @@
 - name: Warn that the given token no longer exists
   ansible.builtin.debug:
     msg: >-
-      WARNING: the restored data do not know the token that was given (holdfast_token and the like). This run continues with the root token
-      that is stored with the unseal keys. Create a new token, and put it where the old one came from (in AWX, the credential of the type
-      holdfast cluster)
+      WARNING: the restored data do not know the token that was given (holdfast_token and the like). This run continues
+      with the root token that is stored with the unseal keys. Create a new token, and put it where the old one came
+      from (in AWX, the credential of the type holdfast cluster)
   when: holdfast_plan.replaced_token
 
 - name: Report that no server uses the database yet
   ansible.builtin.debug:
-    msg: The database holds the restored data, and no server uses it yet. Build the cluster next, with the playbook holdfast.raft.build.
+    msg: The database holds the restored data, and no server uses it yet. Build the cluster next, with the playbook
+      holdfast.raft.build.
   when: _hf_outcome.unused_database
 
 - name: Show the cluster
@@ -20,15 +21,15 @@
 - name: Warn that retired keys are valid again
   ansible.builtin.debug:
     msg: >-
-      WARNING: the snapshot is from before a rekey, so the keys that were retired then are valid again. To retire them, run the playbook
-      holdfast.raft.rekey
+      WARNING: the snapshot is from before a rekey, so the keys that were retired then are valid again. To retire them,
+      run the playbook holdfast.raft.rekey
   when: _hf_outcome.retired_keys
 
 - name: Fail if no token on this controller works
   ansible.builtin.assert:
     that: not holdfast_plan.lost_token
     fail_msg: >-
-      The data are restored, and they know no token that is here: tokens created after the snapshot are gone. Give an older token with
-      holdfast_token_file. You also need it to roll back{{ ' (to ' ~ _hf_outcome.backup_file ~ ')' if _hf_outcome.backup_file else '' }}.
-      If you have none, see "The root token" in docs/tokens-and-policies.md
+      The data are restored, and they know no token that is here: tokens created after the snapshot are gone. Give an
+      older token with holdfast_token_file. You also need it to roll back{{ ' (to ' ~ _hf_outcome.backup_file ~ ')'
+      if _hf_outcome.backup_file else '' }}. If you have none, see "The root token" in docs/tokens-and-policies.md
     quiet: true

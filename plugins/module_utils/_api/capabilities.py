@@ -21,7 +21,8 @@ Needs = t.Mapping[str, t.Sequence[str]]  # path -> capabilities
 def check(client: Client, needs: Needs) -> bool:
     """Raise Forbidden if the token lacks a capability in `needs`.
 
-    Returns False if the token may not query its own capabilities (the `default` policy allows that), and True otherwise.
+    Returns False if the token may not query its own capabilities (the `default` policy allows that), and True
+    otherwise.
     """
     paths, found = list(needs), dict[str, t.Any]()
     try:

@@ -6,8 +6,9 @@
 
 requests is imported when the first client is created, so modules that do not need it start faster.
 
-The client follows redirects itself, so that the token reaches the leader that a 307 points to. An address that a server reports never
-downgrades the token or unseal keys from HTTPS to HTTP: `Settings.refuses` is checked before every request.
+The client follows redirects itself, so that the token reaches the leader that a 307 points to. An address that a server
+reports never downgrades the token or unseal keys from HTTPS to HTTP: `Settings.refuses` is checked before every
+request.
 """
 
 from __future__ import annotations
@@ -54,7 +55,8 @@ class Settings:
     - `given`: the API addresses that the user supplied. All others were reported by servers.
     - `deadline`: the monotonic time until which rate-limited requests are retried.
     - `sessions`: the open connections, which copies of these settings share. Each new one would cost two round trips.
-    - `recent`: unless it is None, the responses of reads with their times. Each is used again for `RECENT_S`, or until a write.
+    - `recent`: unless it is None, the responses of reads with their times. Each is used again for `RECENT_S`, or until
+      a write.
     """
 
     token: str | None = dataclasses.field(default=None, repr=False)
@@ -70,10 +72,15 @@ class Settings:
     given: tuple[str, ...] = ()
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
     sessions: dict[tuple[object, ...], t.Any] = dataclasses.field(default_factory=dict, compare=False, repr=False)
-    recent: dict[tuple[object, ...], tuple[float, Response]] | None = dataclasses.field(default=None, compare=False, repr=False)
+    recent: dict[tuple[object, ...], tuple[float, Response]] | None = dataclasses.field(
+        default=None, compare=False, repr=False
+    )
 
     def session(self, url: str) -> t.Any:
-        """Return the requests session for `url`. Settings share one only if they verify and identify in the same way."""
+        """Return the requests session for `url`.
+
+        Settings share one only if they verify and identify in the same way.
+        """
         files = (self.ca_cert, self.ca_path, self.client_cert, self.client_key)
         key = (url, *files, self.tls_server_name, self.validate_certs, self.use_proxy)
         return self.sessions.get(key) or self.sessions.setdefault(key, _session(self))
@@ -122,7 +129,8 @@ def check_address(url: str, what: str = "") -> None:
         usable = False
     if "@" in url:
         raise Unreachable(
-            f"{what or 'url'}: an API address must not contain a user name or password. Remove everything up to the @, and use a token"
+            f"{what or 'url'}: an API address must not contain a user name or password. Remove everything up to the @, "
+            "and use a token"
         )
     if not usable or " " in url:
         raise Unreachable(f"{what}{': ' if what else ''}{url!r} is not an API address; it looks like https://host:8200")
@@ -131,8 +139,8 @@ def check_address(url: str, what: str = "") -> None:
 class Client:
     """A client for one API address.
 
-    Every request raises Unreachable if there is no response, and ApiError for an error status. The constructor raises RaftError for
-    unusable TLS files, because retrying cannot fix them.
+    Every request raises Unreachable if there is no response, and ApiError for an error status. The constructor raises
+    RaftError for unusable TLS files, because retrying cannot fix them.
     """
 
     def __init__(self, url: str, settings: Settings) -> None:
@@ -158,7 +166,9 @@ class Client:
         return self._json("DELETE", path, body, (200, 204), timeout)
 
     def put_raw(self, path: str, body: t.Mapping[str, t.Any]) -> bytes:
-        """Send a PUT and return the response body unparsed, so that the caller can save it before doing anything else."""
+        """Send a PUT and return the response body unparsed, so that the caller can save it before doing anything
+        else.
+        """
         with self._send("PUT", path, json.dumps(body).encode()) as response:
             content = _read(response)
             if response.status_code != 200:
@@ -168,11 +178,14 @@ class Client:
     def download(self, path: str, write: t.Callable[[bytes], t.Any], only_start: bool = False) -> int:
         """Stream the body of `GET path` to `write` and return its length. The caller must check that it is complete.
 
-        With `only_start`, only the beginning is requested. Servers send the whole body anyway, but holdfast then does not record the
-        download as a backup.
+        With `only_start`, only the beginning is requested. Servers send the whole body anyway, but holdfast then does
+        not record the download as a backup.
         """
         length = 0
-        headers = {"Accept-Encoding": "identity", **({"Range": f"bytes=0-{PARTIAL_DOWNLOAD_BYTES - 1}"} if only_start else {})}
+        headers = {
+            "Accept-Encoding": "identity",
+            **({"Range": f"bytes=0-{PARTIAL_DOWNLOAD_BYTES - 1}"} if only_start else {}),
+        }
         with self._send("GET", path, None, headers) as response:
             if response.status_code not in ((200, 206) if only_start else (200,)):
                 raise error_of(response.status_code, self._where(path), _read(response))
@@ -189,7 +202,12 @@ class Client:
             return _parse_response(response, self._where(path), (200, 204))
 
     def _json(
-        self, method: str, path: str, body: t.Mapping[str, t.Any] | None, ok: t.Sequence[int], timeout: float | None = None
+        self,
+        method: str,
+        path: str,
+        body: t.Mapping[str, t.Any] | None,
+        ok: t.Sequence[int],
+        timeout: float | None = None,
     ) -> Response:
         data = None if body is None else json.dumps(body).encode()
         headers = {} if body is None else {"Content-Type": "application/json"}
@@ -219,8 +237,8 @@ class Client:
         while hops <= MAX_REDIRECTS:
             if self.settings.refuses(url):
                 raise Unreachable(
-                    f"{said} {url}: a token is never sent over plain http to an address that you did not give; check api_addr of the "
-                    "servers"
+                    f"{said} {url}: a token is never sent over plain http to an address that you did not give; check "
+                    "api_addr of the servers"
                 )
             with _transport_errors(url, has_ca=bool(self.settings.ca_cert or self.settings.ca_path)):
                 response = self._session.request(
@@ -244,13 +262,16 @@ class Client:
             response.close()
             if start is not None and not isinstance(body, bytes) and body is not None:
                 body.seek(start)
-        raise Unreachable(f"{self._where(path)} redirects more than {MAX_REDIRECTS} times; check api_addr of the servers")
+        raise Unreachable(
+            f"{self._where(path)} redirects more than {MAX_REDIRECTS} times; check api_addr of the servers"
+        )
 
 
 class BulkConnection:
     """One connection for very many small requests, which costs a fraction of the processor time of `Client`.
 
-    It knows no redirects, proxies or rate limits. The caller repeats a request with `Client` if the response is not a plain answer.
+    It knows no redirects, proxies or rate limits. The caller repeats a request with `Client` if the response is not a
+    plain answer.
     """
 
     def __init__(self, url: str, settings: Settings) -> None:
@@ -305,15 +326,21 @@ def _headers(settings: Settings) -> dict[str, str]:
 
 
 def _context(settings: Settings) -> ssl.SSLContext:
-    """Build the TLS context. As in Go, every certificate in `ca_cert` is a trust anchor, including an intermediate CA."""
+    """Build the TLS context.
+
+    As in Go, every certificate in `ca_cert` is a trust anchor, including an intermediate CA.
+    """
     from urllib3.util.ssl_ import create_urllib3_context  # pylint: disable=import-outside-toplevel
 
     files = ("ca_cert", "ca_path", "client_cert", "client_key")
     _tls.check_files(**{name: getattr(settings, name) for name in files})
-    context: ssl.SSLContext = create_urllib3_context(cert_reqs=ssl.CERT_REQUIRED if settings.validate_certs else ssl.CERT_NONE)
+    context: ssl.SSLContext = create_urllib3_context(
+        cert_reqs=ssl.CERT_REQUIRED if settings.validate_certs else ssl.CERT_NONE
+    )
     if settings.validate_certs:
         context.verify_flags |= _tls.PARTIAL_CHAIN
-        # From Python 3.13 on, urllib3 would refuse certificates that Go accepts, such as those of a CA without a key usage.
+        # From Python 3.13 on, urllib3 would refuse certificates that Go accepts, such as those of a CA without a key
+        # usage.
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         _tls.trust(context, settings.ca_cert, settings.ca_path, otherwise=_bundle)
     if settings.client_cert:
@@ -329,7 +356,10 @@ def _bundle() -> str:
 
 
 def _session(settings: Settings) -> t.Any:
-    """Create a requests session with the given TLS settings. It ignores .netrc and proxy variables unless `use_proxy` is set."""
+    """Create a requests session with the given TLS settings.
+
+    It ignores .netrc and proxy variables unless `use_proxy` is set.
+    """
     try:
         import requests  # pylint: disable=import-outside-toplevel
         import urllib3  # pylint: disable=import-outside-toplevel
@@ -341,7 +371,8 @@ def _session(settings: Settings) -> t.Any:
     class Adapter(HTTPAdapter):
         """An adapter that uses only `context` for TLS, ignoring REQUESTS_CA_BUNDLE and the CAs that ship with requests.
 
-        If `tls_server_name` is set, it is sent as SNI, and the certificate is verified against it instead of the URL's host.
+        If `tls_server_name` is set, it is sent as SNI, and the certificate is verified against it instead of the URL's
+        host.
         """
 
         def init_poolmanager(self, *args: t.Any, **kwargs: t.Any) -> None:
@@ -354,9 +385,15 @@ def _session(settings: Settings) -> t.Any:
         def send(self, request: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
             return super().send(request, *args, **{**kwargs, "verify": settings.validate_certs, "cert": None})
 
-        def get_connection_with_tls_context(self, request: t.Any, verify: t.Any, proxies: t.Any = None, cert: t.Any = None) -> t.Any:
-            """Pass `verify=None` instead of True, for which requests 2.32.2 would replace our TLS context with its own."""
-            return super().get_connection_with_tls_context(request, t.cast(t.Any, None if verify else False), proxies, cert)
+        def get_connection_with_tls_context(
+            self, request: t.Any, verify: t.Any, proxies: t.Any = None, cert: t.Any = None
+        ) -> t.Any:
+            """Pass `verify=None` instead of True, for which requests 2.32.2 would replace our TLS context with its
+            own.
+            """
+            return super().get_connection_with_tls_context(
+                request, t.cast(t.Any, None if verify else False), proxies, cert
+            )
 
         def cert_verify(self, *args: t.Any, **kwargs: t.Any) -> None:
             """Do nothing, so that requests does not add its bundled CAs."""
@@ -385,7 +422,9 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
         reason = _reason(exc)
         if not has_ca and "certificate verify failed" in reason:
             reason += "; name the file of the server's CA with ca_cert (in the playbooks: holdfast_ca_cert)"
-        raise (Untrusted if _is_certificate_error(reason) else Unreachable)(f"no TLS connection to {url}: {reason}", url=url) from exc
+        raise (Untrusted if _is_certificate_error(reason) else Unreachable)(
+            f"no TLS connection to {url}: {reason}", url=url
+        ) from exc
     except requests.exceptions.ConnectTimeout:
         raise Unreachable(f"no connection to {url}: timed out", url=url) from None
     except requests.exceptions.ReadTimeout:
@@ -398,7 +437,9 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
             raise OutcomeUnknown(f"{url} closed the connection unexpectedly: {reason}", url=url) from exc
         raise Unreachable(f"no connection to {url}: {reason}", url=url) from exc
     except requests.exceptions.InvalidHeader:  # its message contains the header, which may be the token
-        raise Unreachable(f"cannot send a request to {url}: the token or the namespace cannot be sent in a header", url=url) from None
+        raise Unreachable(
+            f"cannot send a request to {url}: the token or the namespace cannot be sent in a header", url=url
+        ) from None
     except (requests.exceptions.RequestException, urllib3.exceptions.HTTPError, OSError) as exc:
         # requests does not wrap every HTTPError, for example the one for an invalid host name.
         raise Unreachable(f"cannot send a request to {url}: {_reason(exc)}", url=url) from exc
@@ -409,7 +450,13 @@ def _is_certificate_error(reason: str) -> bool:
     # "doesn't match" is how urllib3 rejects a certificate that lacks `tls_server_name`.
     return "doesn't match" in reason or any(
         word in reason.lower().replace("_", " ")
-        for word in ("certificate required", "certificate verify failed", "bad certificate", "unknown ca", "certificate unknown")
+        for word in (
+            "certificate required",
+            "certificate verify failed",
+            "bad certificate",
+            "unknown ca",
+            "certificate unknown",
+        )
     )
 
 
@@ -427,7 +474,8 @@ def _reason(exc: BaseException) -> str:
         seen = inner
     verify = getattr(seen, "verify_message", "")
     text = getattr(seen, "strerror", None) or str(seen.args[-1] if seen.args else seen)
-    text = re.sub(r"^.*\[Errno -?\d+\] ", "", text)  # "HTTPSConnection(host='...'): Failed to establish ...: [Errno 111] ..."
+    # "HTTPSConnection(host='...'): Failed to establish ...: [Errno 111] ..."
+    text = re.sub(r"^.*\[Errno -?\d+\] ", "", text)
     return f"{text} ({verify})" if verify and verify not in text else text
 
 
@@ -443,7 +491,8 @@ def _parse_response(response: t.Any, where: str, ok: t.Sequence[int]) -> Respons
     body = _decode(content)
     if body is None:
         raise ApiError(
-            f"{where} answered {response.status_code} with a body that is not a JSON object; is this the API of a Vault-like server?",
+            f"{where} answered {response.status_code} with a body that is not a JSON object; is this the API of a "
+            "Vault-like server?",
             response.status_code,
             where,
         )
@@ -467,7 +516,9 @@ def _decode(content: bytes) -> dict[str, t.Any] | None:
 
 def error_of(status: int, where: str, content: bytes) -> ApiError:
     errors = [_plain(str(error)) for error in (_decode(content) or {}).get("errors") or []]
-    text = "; ".join(errors) or ("the server may expect https" if status == 400 and where.startswith("http:") else "no reason given")
+    text = "; ".join(errors) or (
+        "the server may expect https" if status == 400 and where.startswith("http:") else "no reason given"
+    )
     return CLASSES.get(status, ApiError)(f"{where} answered {status}: {text}", status, where, errors)
 
 

@@ -28,8 +28,8 @@ NON_VOTER = "non_voter"  # as in the join request; autopilot's node_type uses "n
 class Server:
     """A cluster member, as reported by the leader's Raft configuration and by autopilot.
 
-    A server that is neither a voter nor a permanent non-voter is a learner. It becomes a voter automatically once it has caught up and is
-    stable.
+    A server that is neither a voter nor a permanent non-voter is a learner. It becomes a voter automatically once it
+    has caught up and is stable.
 
     - `healthy`, `permanent_non_voter`: None if autopilot does not report them.
     - `unseen`: autopilot lists other servers but not yet this one, so it may be a learner or a permanent non-voter.
@@ -91,15 +91,24 @@ class ClusterView:
 
     @property
     def behind(self) -> str:
-        """Return a message that names the voters that respond but do not receive the leader's Raft log entries, or "" if there are none."""
+        """Return a message that names the voters that respond but do not receive the leader's Raft log entries, or ""
+        if there are none.
+        """
         names = ", ".join(server.node_id for server in self.voters if server.behind)
-        return f"{names} responds but does not receive the Raft log: check that the leader can reach its cluster address" if names else ""
+        return (
+            f"{names} responds but does not receive the Raft log: check that the leader can reach its cluster address"
+            if names
+            else ""
+        )
 
     @property
     def silence(self) -> str:
         """Return a message that explains why the health of some servers is unknown."""
         if self.unread:
-            return f"{self.unread}: the token needs the capability read on {HEALTH_PATH}, which the policy holdfast-status gives it"
+            return (
+                f"{self.unread}: the token needs the capability read on {HEALTH_PATH}, which the policy "
+                "holdfast-status gives it"
+            )
         return "autopilot does not report it: autopilot may be disabled, or still starting after an election"
 
     def get(self, node_id: str) -> Server | None:
@@ -114,7 +123,11 @@ class ClusterView:
             (url, {s.node_id: s.api_address for s in self.servers}),
             (cluster_addr, {s.node_id: s.address for s in self.servers}),
         ):
-            there = [found for found, address in addresses.items() if given and address and endpoint(address) == endpoint(given)]
+            there = [
+                found
+                for found, address in addresses.items()
+                if given and address and endpoint(address) == endpoint(given)
+            ]
             if len(there) == 1:  # behind a load balancer, all members have the same address
                 return self.get(there[0])
         return self.get(node_id)
@@ -130,7 +143,9 @@ class ClusterView:
 
     def led_by(self, node_id: str) -> ClusterView:
         """Return a copy of the view in which `node_id` is the leader."""
-        return dataclasses.replace(self, servers=tuple(dataclasses.replace(s, leader=s.node_id == node_id) for s in self.servers))
+        return dataclasses.replace(
+            self, servers=tuple(dataclasses.replace(s, leader=s.node_id == node_id) for s in self.servers)
+        )
 
     def summary(self) -> dict[str, str]:
         """Map each node ID to its role, for use in a diff."""
@@ -138,7 +153,9 @@ class ClusterView:
 
 
 def role_of(server: Server) -> str:
-    """Return `voter`, `non_voter` (permanent), `learner` (a future voter), or `unknown` during a new member's first seconds."""
+    """Return `voter`, `non_voter` (permanent), `learner` (a future voter), or `unknown` during a new member's first
+    seconds.
+    """
     if server.voter:
         return VOTER
     if server.unseen:
@@ -149,7 +166,10 @@ def role_of(server: Server) -> str:
 def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | None) -> ClusterView:
     """Build a view from the `data` of the three responses. `autopilot` and `ha_status` may be None."""
     states = (autopilot or {}).get("servers") or {}
-    addresses = {hostport(node.get("cluster_address", "")): node.get("api_address", "") for node in (ha_status or {}).get("nodes") or []}
+    addresses = {
+        hostport(node.get("cluster_address", "")): node.get("api_address", "")
+        for node in (ha_status or {}).get("nodes") or []
+    }
     servers = []
     for entry in (configuration.get("config") or {}).get("servers") or []:
         state = states.get(entry["node_id"]) or {}
@@ -180,8 +200,8 @@ class Node:
     If the request failed, `error` is set, and only two other fields are meaningful:
 
     - `untrusted`: a certificate was rejected, so retrying cannot help.
-    - `silent`: no HTTP response arrived, because the connection was refused, timed out, was reset or does not use TLS. The server may
-      still be running.
+    - `silent`: no HTTP response arrived, because the connection was refused, timed out, was reset or does not use TLS.
+      The server may still be running.
     """
 
     url: str
@@ -218,15 +238,17 @@ class Node:
 
     @property
     def shared(self) -> bool:
-        """Return whether the server keeps its data in storage other than Raft, such as a database that all servers share."""
+        """Return whether the server keeps its data in storage other than Raft, such as a database that all servers
+        share.
+        """
         return self.storage_type not in ("", "raft")
 
     @property
     def outside(self) -> bool:
         """Return whether the server appears not to be a member of any Raft cluster.
 
-        With `ha_storage`, even an initialised server may be no member. OpenBao and Vault report no Raft index with `ha_storage`, so a
-        server that knows a leader then counts as a member.
+        With `ha_storage`, even an initialised server may be no member. OpenBao and Vault report no Raft index with
+        `ha_storage`, so a server that knows a leader then counts as a member.
         """
         member = self.leader_address if self.applied_index is None else self.applied_index
         return not self.initialized or (self.shared and not self.sealed and not member)
@@ -236,7 +258,10 @@ class Node:
 
 
 def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
-    """Build a Node from the seal-status, health and leader responses of one address. `leader` is empty for a sealed server."""
+    """Build a Node from the seal-status, health and leader responses of one address.
+
+    `leader` is empty for a sealed server.
+    """
     return Node(
         url=url,
         initialized=bool(seal.get("initialized")),

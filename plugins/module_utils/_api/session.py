@@ -30,7 +30,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import HOL
 
 # sys/health normally encodes the state in its status code. These parameters make it return 200 in every state.
 HEALTH = (
-    "sys/health?standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200&removedcode=200&drsecondarycode=200&haunhealthycode=200"
+    "sys/health?standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200"
+    "&removedcode=200&drsecondarycode=200&haunhealthycode=200"
 )
 RAFT = "sys/storage/raft"
 HEAD_START = 1.0
@@ -50,7 +51,9 @@ def read_node(client: Client) -> Node:
     except ApiError as exc:
         if not exc.says(SEAL_MIGRATION_ERROR):
             raise
-        return parse_node(client.url, {"initialized": True, "sealed": False, "commit_date": ""}, {}, client.get("sys/leader").body)
+        return parse_node(
+            client.url, {"initialized": True, "sealed": False, "commit_date": ""}, {}, client.get("sys/leader").body
+        )
     health = client.get(HEALTH, ok=(200, 429, 472, 473, 474, 501, 503, 530)).body
     clock_offset = int(health["server_time_utc"]) - int(time.time()) if health.get("server_time_utc") else None
     leader: t.Mapping[str, t.Any] = {}
@@ -86,7 +89,9 @@ def try_node(client: Client) -> Node:
 
 
 def read_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
-    """Query the status of the server at each URL in parallel, so that the timeouts of unreachable servers do not add up."""
+    """Query the status of the server at each URL in parallel, so that the timeouts of unreachable servers do not add
+    up.
+    """
     with ThreadPoolExecutor(max_workers=max(1, min(16, len(urls)))) as pool:
         return list(pool.map(lambda url: try_node(Client(url, settings.reading(url))), urls))
 
@@ -124,8 +129,11 @@ def probe_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
     return read_nodes(urls, _probe_settings(urls, settings))
 
 
-def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name) -> dict[str, str]:
-    """Find the URLs at which a program other than the product `wanted` responds, and map each to that program's description.
+def strangers(
+    urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name
+) -> dict[str, str]:
+    """Find the URLs at which a program other than the product `wanted` responds, and map each to that program's
+    description.
 
     `nodes` holds the server statuses that are already known, by URL.
     """
@@ -151,7 +159,8 @@ def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, N
 class _Leader:
     """A client for the cluster's last known leader, and the API address that the cluster reports for that leader.
 
-    If `direct` is false, the token may not be sent to that address, and `client` is for a standby that forwards requests.
+    If `direct` is false, the token may not be sent to that address, and `client` is for a standby that forwards
+    requests.
     """
 
     client: Client
@@ -160,7 +169,10 @@ class _Leader:
 
 
 class _Leaderless(str):
-    """A message that a server is unsealed but knows no working leader. The type tells the leader search to wait for an election."""
+    """A message that a server is unsealed but knows no working leader.
+
+    The type tells the leader search to wait for an election.
+    """
 
 
 class _Sealed(str):
@@ -170,19 +182,25 @@ class _Sealed(str):
 class Cluster:
     """A client for a whole cluster, which finds the leader through any of the API addresses in `urls`.
 
-    It remembers every API address that it learns, so it keeps working after the first server is removed. It caches the leader for as long
-    as the membership that it reads confirms that leader.
+    It remembers every API address that it learns, so it keeps working after the first server is removed. It caches the
+    leader for as long as the membership that it reads confirms that leader.
     """
 
     def __init__(self, urls: t.Sequence[str], settings: Settings, patience: float = 0.0) -> None:
-        """Create the cluster. The first leader search waits up to `patience` seconds while an unsealed server reports no leader."""
+        """Create the cluster.
+
+        The first leader search waits up to `patience` seconds while an unsealed server reports no leader.
+        """
         if not urls:
-            raise RaftError("no API address given; set the option url or the environment variable VAULT_ADDR or BAO_ADDR")
+            raise RaftError(
+                "no API address given; set the option url or the environment variable VAULT_ADDR or BAO_ADDR"
+            )
         self.urls = [url.rstrip("/") for url in urls]
         self.settings = settings
         self._leader: _Leader | None = None
         self._patience = patience
-        self.failed: dict[str, str] = {}  # addresses that the leader search does not try, with the error that they have just given
+        # addresses that the leader search does not try, with the error that they have just given
+        self.failed: dict[str, str] = {}
 
     def leader(self, confirm: bool = True) -> Client:
         """Return a client for the leader. Raises Unreachable if no address leads to a reachable leader.
@@ -233,14 +251,20 @@ class Cluster:
                     return _Leaderless(f"{url} reports the leader {named}, which does not respond ({exc})")
             if leads:
                 return _Leader(client, address)
-            return _Leaderless(f"{url} reports the leader {named}, which is no longer the leader" if named else f"{url} knows no leader")
+            return _Leaderless(
+                f"{url} reports the leader {named}, which is no longer the leader"
+                if named
+                else f"{url} knows no leader"
+            )
         except Sealed:
             return _Sealed(f"{url} is sealed or not initialised")
         except (ApiError, Unreachable) as exc:
             return str(exc)
 
     def _leader_of(self, client: Client) -> tuple[str, bool]:
-        """Return the leader address that the server reports ("" if none), and whether the server itself is the leader."""
+        """Return the leader address that the server reports ("" if none), and whether the server itself is the
+        leader.
+        """
         if client.url in self.failed:
             raise Unreachable(self.failed[client.url])
         found = client.get("sys/leader").body
@@ -255,8 +279,9 @@ class Cluster:
     def view(self) -> ClusterView:
         """Read the membership from the leader.
 
-        The cached leader is tried first, because its response shows whether it is still the leader. If that is not confirmed (it has
-        stepped down or is gone, or the token may not read the addresses), the leader is looked up with `sys/leader`.
+        The cached leader is tried first, because its response shows whether it is still the leader. If that is not
+        confirmed (it has stepped down or is gone, or the token may not read the addresses), the leader is looked up
+        with `sys/leader`.
         """
         if self._leader is not None:
             with contextlib.suppress(RaftError):
@@ -270,14 +295,20 @@ class Cluster:
         return view
 
     def _still_led(self, view: ClusterView) -> bool:
-        """Return whether the server that this client remembers as the leader is still the leader in the membership `view`."""
+        """Return whether the server that this client remembers as the leader is still the leader in the membership
+        `view`.
+        """
         shown = view.leader.api_address.rstrip("/") if view.leader else ""
         return bool(shown) and self._leader is not None and shown == self._leader.address
 
     def view_at(self, client: Client) -> ClusterView:
-        """Read the Raft configuration, autopilot's state and the members' API addresses from the server behind `client`."""
+        """Read the Raft configuration, autopilot's state and the members' API addresses from the server behind
+        `client`.
+        """
         configuration = client.get(f"{RAFT}/configuration").data
-        (health, unread), (addresses, unlisted) = (_optional(client, path) for path in (f"{RAFT}/autopilot/state", "sys/ha-status"))
+        (health, unread), (addresses, unlisted) = (
+            _optional(client, path) for path in (f"{RAFT}/autopilot/state", "sys/ha-status")
+        )
         view = dataclasses.replace(parse_view(configuration, health, addresses), unread=unread, unlisted=unlisted)
         self._learn(server.api_address for server in view.servers)
         return view
@@ -294,8 +325,9 @@ def _no_leader_advice(reasons: t.Sequence[str]) -> str:
     leaderless = sum(1 for reason in reasons if isinstance(reason, _Leaderless))
     if 0 < 2 * leaderless <= len(reasons):
         return (
-            ". Without a majority no leader can be elected (quorum loss): start the servers that do not respond. If they are permanently "
-            "lost, no member can be removed any more: run the playbook recover_quorum; see docs/quorum-loss.md"
+            ". Without a majority no leader can be elected (quorum loss): start the servers that do not respond. If "
+            "they are permanently lost, no member can be removed any more: run the playbook recover_quorum; see "
+            "docs/quorum-loss.md"
         )
     return ""
 
@@ -303,8 +335,8 @@ def _no_leader_advice(reasons: t.Sequence[str]) -> str:
 def _staggered(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T]:
     """Call `ask` for each URL, staggered, and yield the results as they arrive.
 
-    The next call starts when a result arrives or after HEAD_START seconds. An unresponsive server therefore causes little delay, and
-    usually only one server is contacted. Threads that are still waiting end with the process.
+    The next call starts when a result arrives or after HEAD_START seconds. An unresponsive server therefore causes
+    little delay, and usually only one server is contacted. Threads that are still waiting end with the process.
     """
     answers: queue.Queue[T | Exception] = queue.Queue()
 
@@ -347,8 +379,8 @@ def _optional(client: Client, path: str) -> tuple[t.Mapping[str, t.Any] | None, 
 def authorised(leader: Client, capability: str, *calls: str, certain: bool) -> None:
     """Raise Forbidden unless the token has `capability` on each of the paths `calls` below sys/storage/raft.
 
-    A token without the `default` policy cannot query its capabilities. With `certain`, such a token is tested by reading the Raft
-    configuration instead, which fails if the token is invalid.
+    A token without the `default` policy cannot query its capabilities. With `certain`, such a token is tested by
+    reading the Raft configuration instead, which fails if the token is invalid.
     """
     if not capabilities.check(leader, {f"{RAFT}/{call}": (capability,) for call in calls}) and certain:
         leader.get(f"{RAFT}/configuration")

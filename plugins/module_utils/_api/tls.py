@@ -4,7 +4,8 @@
 
 """Loading and validation of a client's TLS files.
 
-A bad file raises a RaftError that names the option and the file. OpenSSL's own errors name neither, and retrying cannot help.
+A bad file raises a RaftError that names the option and the file. OpenSSL's own errors name neither, and retrying cannot
+help.
 """
 
 from __future__ import annotations
@@ -18,7 +19,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import plaintext_path
 
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
-HASHED = re.compile(r"[0-9a-f]{8}\.\d+")  # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
+# the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
+HASHED = re.compile(r"[0-9a-f]{8}\.\d+")
 
 
 def check_files(**files: str | None) -> None:
@@ -38,11 +40,15 @@ def trust(context: ssl.SSLContext, ca_cert: str | None, ca_path: str | None, oth
     name, path = ("ca_cert", ca_cert) if ca_cert else ("ca_path", ca_path)
     if path and os.path.isdir(path):
         if not any(HASHED.fullmatch(file) for file in os.listdir(path)):
-            raise RaftError(f"{name}: {path} has no certificates under the names that OpenSSL looks for; run: openssl rehash {path}")
+            raise RaftError(
+                f"{name}: {path} has no certificates under the names that OpenSSL looks for; run: openssl rehash {path}"
+            )
         context.load_verify_locations(capath=path)
     elif path:
         if not _has_certificates(context, path):
-            raise RaftError(f"{name}: {path} holds no CA certificates in PEM (text that begins with -----BEGIN CERTIFICATE-----)")
+            raise RaftError(
+                f"{name}: {path} holds no CA certificates in PEM (text that begins with -----BEGIN CERTIFICATE-----)"
+            )
     else:
         context.load_default_certs()
         if not _system_has_authorities():
@@ -52,7 +58,8 @@ def trust(context: ssl.SSLContext, ca_cert: str | None, ca_path: str | None, oth
 def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None:
     """Load a client certificate into `context`. Without `key`, the private key must be in the certificate's file.
 
-    Raises RaftError for unusable files. That includes an encrypted key, because OpenSSL would block on a passphrase prompt.
+    Raises RaftError for unusable files. That includes an encrypted key, because OpenSSL would block on a passphrase
+    prompt.
     """
     place = f"client_key: {key}" if key else f"client_cert: {certificate}"
 
@@ -64,7 +71,10 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
             context.load_cert_chain(certificate_path, key_path, refuse)
     except ssl.SSLError as exc:
         if not _has_certificates(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), certificate):
-            reason = f"client_cert: {certificate} holds no certificate in PEM (text that begins with -----BEGIN CERTIFICATE-----)"
+            reason = (
+                f"client_cert: {certificate} holds no certificate in PEM (text that begins with -----BEGIN "
+                "CERTIFICATE-----)"
+            )
         elif exc.reason == "KEY_VALUES_MISMATCH":
             reason = f"{place} holds the key of another certificate than that in {certificate}"
         elif key:

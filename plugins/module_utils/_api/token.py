@@ -18,7 +18,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 
 
 def renew(client: Client) -> None:
-    """Renew the client's token if it is periodic and half of its period has passed, so that regular use keeps it from expiring."""
+    """Renew the client's token if it is periodic and half of its period has passed, so that regular use keeps it from
+    expiring.
+    """
     about = _lookup_self(client)
     if about.get("renewable") and 2 * _number(about, "ttl") < _period(about):
         with contextlib.suppress(ApiError, Unreachable):
@@ -26,7 +28,9 @@ def renew(client: Client) -> None:
 
 
 def time_left(client: Client) -> int | None:
-    """Return the seconds until the client's token expires, or None if it is periodic, never expires, or cannot be looked up."""
+    """Return the seconds until the client's token expires, or None if it is periodic, never expires, or cannot be
+    looked up.
+    """
     about = _lookup_self(client)
     return None if _period(about) else _number(about, "ttl") or None
 
@@ -34,8 +38,8 @@ def time_left(client: Client) -> int | None:
 def check_survives_restore(client: Client, path: str, made: int) -> None:
     """Raise Refused if the client's token would be invalid after restoring the snapshot `path`.
 
-    `made` is the snapshot's Unix time, or 0 if unknown. The token would be invalid if it was created after the snapshot, or would have
-    expired without the renewals since then.
+    `made` is the snapshot's Unix time, or 0 if unknown. The token would be invalid if it was created after the
+    snapshot, or would have expired without the renewals since then.
     """
     about = _lookup_self(client) if made else {}
     if about.get("type") == "batch":
@@ -48,9 +52,9 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
     else:
         return
     raise Refused(
-        f"the token of this run {reason}, so it would be invalid after restoring {path} and could not undo the restore. Nothing was "
-        "sent. Use an older token, such as the root token (in the playbook restore: holdfast_token_file). If someone has a token that "
-        "is valid in the snapshot, set force (holdfast_force=true)"
+        f"the token of this run {reason}, so it would be invalid after restoring {path} and could not undo the "
+        "restore. Nothing was sent. Use an older token, such as the root token (in the playbook restore: "
+        "holdfast_token_file). If someone has a token that is valid in the snapshot, set force (holdfast_force=true)"
     )
 
 
@@ -76,7 +80,10 @@ def _lookup_self(client: Client) -> t.Mapping[str, t.Any]:
 
 
 def _period(about: t.Mapping[str, t.Any]) -> int:
-    """Return the seconds that a renewal grants, or 0 for a token that is not periodic. The server may grant less than the period."""
+    """Return the seconds that a renewal grants, or 0 for a token that is not periodic.
+
+    The server may grant less than the period.
+    """
     period = _number(about, "period")
     return min(period, _number(about, "creation_ttl") or period)
 

@@ -46,8 +46,9 @@ class Waiter:
     ) -> T:
         """Poll `read` and return the first value for which `done` is true.
 
-        Exceptions in `tolerate` cause a retry, except Untrusted, which retrying cannot fix. At the deadline, raises TimedOut. Its message
-        contains `what`, and either the last value (formatted by `describe`) or the last tolerated exception.
+        Exceptions in `tolerate` cause a retry, except Untrusted, which retrying cannot fix. At the deadline, raises
+        TimedOut. Its message contains `what`, and either the last value (formatted by `describe`) or the last tolerated
+        exception.
         """
         began = self._clock()
         while True:

@@ -29,7 +29,8 @@ def for_each(servers: t.Sequence[T], work: t.Callable[[T], U]) -> list[U]:
 
 
 def within(settings: Settings, waiter: Waiter) -> Settings:
-    """Return the connection `settings` with the request timeout reduced to the time left until the deadline of `waiter`.
+    """Return the connection `settings` with the request timeout reduced to the time left until the deadline of
+    `waiter`.
 
     If `waiter` has a timeout of zero, it makes only one request, which keeps the normal timeout.
     """

@@ -16,7 +16,13 @@ import typing as t
 from urllib.parse import urlsplit
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import PARTIAL_CHAIN
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    Sealed,
+    Unreachable,
+)
 
 CHUNK = 1 << 18
 REDIRECT = 307
@@ -27,9 +33,12 @@ Body = t.Mapping[str, t.Any]
 
 @dataclasses.dataclass(frozen=True)
 class Api:
-    """A client for one server. Every request raises Unreachable if there is no response, and ApiError for an error status.
+    """A client for one server.
 
-    `ca` holds the trusted certificates as PEM. Without it, the system's are used. `parse` decodes the JSON of responses.
+    Every request raises Unreachable if there is no response, and ApiError for an error status.
+
+    `ca` holds the trusted certificates as PEM. Without it, the system's are used. `parse` decodes the JSON of
+    responses.
     """
 
     url: str
@@ -53,7 +62,9 @@ class Api:
         """Send a whole file as the body of `POST path`, piece by piece."""
         self._exchange("POST", path, file, lambda _piece: None, follows=False)
 
-    def _exchange(self, method: str, path: str, body: str | t.BinaryIO | None, write: t.Callable[[bytes], t.Any], follows: bool) -> None:
+    def _exchange(
+        self, method: str, path: str, body: str | t.BinaryIO | None, write: t.Callable[[bytes], t.Any], follows: bool
+    ) -> None:
         """Send a request, and pass the response's body to `write`. An error of `write` is raised as it is."""
         where = f"{self.url}/v1/{path}"
         headers = {"X-Vault-Request": "true", **({"X-Vault-Token": self.token} if self.token else {})}
@@ -64,21 +75,28 @@ class Api:
             response = _attempt(where, connection.getresponse)
             leader = urlsplit(response.getheader("Location", ""))
             if response.status == REDIRECT and follows and leader.scheme == urlsplit(self.url).scheme:
-                dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")._exchange(method, path, body, write, follows=False)
+                dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")._exchange(
+                    method, path, body, write, follows=False
+                )
             elif response.status in (200, 204):
                 while piece := _attempt(where, lambda: response.read(CHUNK)):
                     write(piece)
                 if response.length:
                     raise Unreachable(f"the response of {where} ended early")
             else:
-                errors = [" ".join(str(error).split()) for error in _decoded(_attempt(where, response.read)).get("errors") or ()]
+                errors = [
+                    " ".join(str(error).split())
+                    for error in _decoded(_attempt(where, response.read)).get("errors") or ()
+                ]
                 text = f"{where} answered {response.status}: {'; '.join(errors) or 'no reason given'}"
                 raise CLASSES.get(response.status, ApiError)(text, response.status, where, errors)
 
     def _connect(self) -> http.client.HTTPConnection:
         parts = urlsplit(self.url)
         secure, host = parts.scheme == "https", parts.hostname or ""
-        connection = http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=self.timeout, blocksize=CHUNK)
+        connection = http.client.HTTPConnection(
+            host, parts.port or (443 if secure else 80), timeout=self.timeout, blocksize=CHUNK
+        )
         connection.connect()
         if secure:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -4,8 +4,8 @@
 
 """The program that a systemd timer runs on every host. On the leader, it stores a snapshot if one is due.
 
-Its only argument is the directory with its settings. The target's list of files decides whether a snapshot is due, so a failover or a
-missed run needs no further rule.
+Its only argument is the directory with its settings. The target's list of files decides whether a snapshot is due, so a
+failover or a missed run needs no further rule.
 """
 
 from __future__ import annotations
@@ -29,7 +29,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import TRANSFER_TIMEOUT_S, Target
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    RaftError,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive
 
 # Files in the directory of the settings.
@@ -40,8 +46,11 @@ DOWNLOAD, UNFINISHED, ERROR, METRICS = "download", "unfinished", "error", "metri
 REQUEST_LIFETIME_S = 600  # A request that a killed playbook has left behind ends after this time.
 RENEW_AFTER_S = 3600
 TOKEN_ATTEMPTS = 5  # A standby of OpenBao may not know a new token yet.
-RESERVED_BYTES, RESERVED_SHARE = 1 << 30, 0.05  # The smaller of these stays free, because the server may use the same disk.
-DEAD_TOKEN = "the cluster does not accept the job's token; run the playbook holdfast.raft.snapshot_schedule to replace it"
+# The smaller of these stays free, because the server may use the same disk.
+RESERVED_BYTES, RESERVED_SHARE = 1 << 30, 0.05
+DEAD_TOKEN = (
+    "the cluster does not accept the job's token; run the playbook holdfast.raft.snapshot_schedule to replace it"
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,7 +78,9 @@ class Settings:
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """A playbook's request, made at the Unix time `made`, that every host tries the target. With `snapshot`, the leader stores one.
+    """A playbook's request, made at the Unix time `made`, that every host tries the target.
+
+    With `snapshot`, the leader stores one.
 
     `replaces` is the ID that the cluster had while it was empty, before a migration.
     """
@@ -103,12 +114,19 @@ class Job:
 
     def __init__(self, settings: Settings, token: str, request: Request | None) -> None:
         self._settings, self._schedule, self._request = settings, settings.schedule, request
-        self._api, self._target, self._state = settings.api(token), Target(settings.schedule), pathlib.Path(settings.state)
+        self._api, self._target, self._state = (
+            settings.api(token),
+            Target(settings.schedule),
+            pathlib.Path(settings.state),
+        )
         self._record = Record()
         self._cluster_id = ""
 
     def run(self) -> str:
-        """Do what is due and return a line for the log, which is empty if there is nothing to say. Raise RaftError on failure."""
+        """Do what is due and return a line for the log, which is empty if there is nothing to say.
+
+        Raise RaftError on failure.
+        """
         if self._request:
             self._target.files()  # Every host must reach the target, because any can become the leader.
         try:
@@ -163,7 +181,10 @@ class Job:
         return said
 
     def _complete(self, files: t.Collection[str]) -> list[SnapshotName]:
-        """Return this cluster's complete snapshots. Those of an earlier cluster with the same name are never touched."""
+        """Return this cluster's complete snapshots.
+
+        Those of an earlier cluster with the same name are never touched.
+        """
         found = names.complete(files, self._settings.cluster, time.time())
         return [name for name in found if self._cluster_id.startswith(name.cluster_id)]
 
@@ -197,7 +218,9 @@ class Job:
             def write(piece: bytes) -> None:
                 disk = shutil.disk_usage(self._state)
                 if disk.free < min(RESERVED_BYTES, RESERVED_SHARE * disk.total):
-                    raise RaftError(f"the disk of {self._state} is too full for a copy of the snapshot; make room there")
+                    raise RaftError(
+                        f"the disk of {self._state} is too full for a copy of the snapshot; make room there"
+                    )
                 stream.write(piece)
                 digest.update(piece)
 
@@ -205,11 +228,19 @@ class Job:
         return digest.hexdigest()
 
     def _mark_replaced(self, files: t.Collection[str]) -> None:
-        """Mark the snapshots of the empty cluster that this one has replaced. They are not deleted, because a target may forbid that."""
+        """Mark the snapshots of the empty cluster that this one has replaced.
+
+        They are not deleted, because a target may forbid that.
+        """
         replaced = self._request.replaces[: names.ID_LENGTH] if self._request else ""
-        found = [name for name in names.complete(files, self._settings.cluster, time.time()) if name.cluster_id == replaced]
+        found = [
+            name for name in names.complete(files, self._settings.cluster, time.time()) if name.cluster_id == replaced
+        ]
         if found and not self._cluster_id.startswith(replaced) and not found[0].is_replaced(files):
-            text = f"The cluster with the ID {replaced} was empty when a migration replaced its data. Its snapshots can be deleted.\n"
+            text = (
+                f"The cluster with the ID {replaced} was empty when a migration replaced its data. Its snapshots can "
+                "be deleted.\n"
+            )
             self._target.write(names.replaced_mark(self._settings.cluster, replaced), text)
 
     def _delete_unfinished(self, files: t.Collection[str]) -> None:
@@ -223,10 +254,14 @@ class Job:
             (self._state / UNFINISHED).unlink(missing_ok=True)
 
     def _delete_surplus(self, files: t.Collection[str]) -> None:
-        """Delete all but the newest `keep` snapshots. The checksum goes last, because a snapshot without one would stay for ever."""
+        """Delete all but the newest `keep` snapshots.
+
+        The checksum goes last, because a snapshot without one would stay for ever.
+        """
         keep = self._schedule.keep
         for name in self._complete(files)[:-keep] if keep else ():
-            if name.time != self._record.begun:  # This one has the newest data, even if a wrong clock has given others later names.
+            # This one has the newest data, even if a wrong clock has given others later names.
+            if name.time != self._record.begun:
                 self._target.delete(name.file)
                 self._target.delete(name.file + CHECKSUM)
 
@@ -238,7 +273,10 @@ class Job:
             self._write(record.PATH, dataclasses.asdict(updated), f"the record {record.PATH} could not be written")
 
     def _write(self, path: str, body: Body, failure: str) -> None:
-        """Write to the cluster. One that refuses writes must still get its snapshot, so an error is only logged, after `failure`."""
+        """Write to the cluster.
+
+        One that refuses writes must still get its snapshot, so an error is only logged, after `failure`.
+        """
         try:
             self._api.request("PUT", path, body)
         except (ApiError, Unreachable) as exc:
@@ -249,7 +287,11 @@ class Job:
         labels = f'{{cluster="{names.file_safe(self._settings.cluster)}"}}'
         lines = []
         for name, about, value in (
-            ("stored_timestamp_seconds", "Unix time of the newest snapshot that was stored and read back, or 0.", self._record.stored),
+            (
+                "stored_timestamp_seconds",
+                "Unix time of the newest snapshot that was stored and read back, or 0.",
+                self._record.stored,
+            ),
             ("interval_seconds", "Interval of the scheduled snapshots.", self._schedule.every),
         ):
             metric = f"holdfast_snapshot_{name}"
@@ -260,7 +302,11 @@ class Job:
 
 def _reason(error: Exception) -> str:
     """Return the message for an error of the job."""
-    return f"the job cannot use its local files ({error}); if a disk is full, make room" if isinstance(error, OSError) else str(error)
+    return (
+        f"the job cannot use its local files ({error}); if a disk is full, make room"
+        if isinstance(error, OSError)
+        else str(error)
+    )
 
 
 def _interrupt(_number: int, _frame: t.Any) -> None:
@@ -268,7 +314,10 @@ def _interrupt(_number: int, _frame: t.Any) -> None:
 
 
 def main() -> int:
-    """Run the job once, and return its exit status. An error is also left in a file, for the playbook that started the job."""
+    """Run the job once, and return its exit status.
+
+    An error is also left in a file, for the playbook that started the job.
+    """
     os.umask(0o077)
     signal.signal(signal.SIGTERM, _interrupt)
     directory = pathlib.Path(sys.argv[1])

@@ -2,7 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The names of snapshot files, which hold the cluster's name and ID and the time: `production-1a2b3c4d-20260101T020000Z.snap`."""
+"""The names of snapshot files, which hold the cluster's name and ID and the time:
+`production-1a2b3c4d-20260101T020000Z.snap`.
+"""
 
 from __future__ import annotations
 
@@ -17,12 +19,16 @@ TIME_FORMAT = "%Y%m%dT%H%M%SZ"
 ID_LENGTH = 8
 CLOCK_TOLERANCE_S = 300  # The clock of the host that named a snapshot may be this far ahead.
 NAME = re.compile(r"(?P<cluster>.+)-(?P<id>[0-9a-f]{8})-(?P<time>\d{8}T\d{6}Z)\.snap")
-PARTIAL = re.compile(r"(.+\.snap)(?:\.sha256)?\.\w+\.partial")  # rclone 1.63 and later upload to such a name, and then rename it.
+# rclone 1.63 and later upload to such a name, and then rename it.
+PARTIAL = re.compile(r"(.+\.snap)(?:\.sha256)?\.\w+\.partial")
 
 
 @dataclasses.dataclass(frozen=True, order=True)
 class SnapshotName:
-    """The parts of a snapshot's name. `time` is the Unix time at which saving began, and `cluster_id` is the beginning of the ID."""
+    """The parts of a snapshot's name.
+
+    `time` is the Unix time at which saving began, and `cluster_id` is the beginning of the ID.
+    """
 
     time: int
     cluster: str
@@ -38,12 +44,19 @@ class SnapshotName:
         """Return the parts of a file's name, or None if it is not named like a snapshot."""
         found = NAME.fullmatch(file)
         try:
-            return cls(calendar.timegm(time.strptime(found["time"], TIME_FORMAT)), found["cluster"], found["id"]) if found else None
+            return (
+                cls(calendar.timegm(time.strptime(found["time"], TIME_FORMAT)), found["cluster"], found["id"])
+                if found
+                else None
+            )
         except ValueError:
             return None
 
     def is_replaced(self, files: t.Collection[str]) -> bool:
-        """Return whether the snapshot is of an empty cluster that a migration has replaced. `files` are those beside it."""
+        """Return whether the snapshot is of an empty cluster that a migration has replaced.
+
+        `files` are those beside it.
+        """
         return replaced_mark(self.cluster, self.cluster_id) in files
 
     @property
@@ -71,7 +84,8 @@ def complete(files: t.Collection[str], cluster: str, now: float) -> list[Snapsho
 
 
 def leftovers(files: t.Collection[str], cluster: str, own: str, before: float) -> list[str]:
-    """Return the files that cut uploads have left: that of the snapshot `own`, and any that began before the Unix time `before`.
+    """Return the files that cut uploads have left: that of the snapshot `own`, and any that began before the Unix time
+    `before`.
 
     Of the latter, only rclone's temporary files count. A snapshot without a checksum may have been put there by hand.
     """

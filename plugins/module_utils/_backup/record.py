@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The record in the cluster that says how its scheduled snapshots are doing. The job writes it, and `status` and the drill read it."""
+"""The record in the cluster that says how its scheduled snapshots are doing.
+
+The job writes it, and `status` and the drill read it.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,8 @@ class Record:
     """The state of the scheduled snapshots. Times are Unix times, and 0 means never.
 
     - `every`: the interval in seconds.
-    - `begun`: the time in the name of the last snapshot that was begun. It is written first, so that snapshot contains it.
+    - `begun`: the time in the name of the last snapshot that was begun. It is written first, so that snapshot contains
+      it.
     - `stored`, `file`: the time and name of the newest complete snapshot at `target`.
     - `error`: the reason why the leader's last run failed, or an empty string.
     """
@@ -37,7 +41,13 @@ class Record:
     def parse(cls, data: t.Mapping[str, t.Any]) -> Record:
         """Return the record in a response's data. Fields that are unknown or of the wrong type are ignored."""
         defaults = dataclasses.asdict(cls())
-        return cls(**{name: value for name, value in data.items() if name in defaults and isinstance(value, type(defaults[name]))})
+        return cls(
+            **{
+                name: value
+                for name, value in data.items()
+                if name in defaults and isinstance(value, type(defaults[name]))
+            }
+        )
 
     def is_ahead(self, now: float) -> bool:
         """Return whether the newest stored snapshot has a time in the future, so that its age is unknown."""

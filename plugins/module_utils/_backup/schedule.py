@@ -16,7 +16,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 KEYS = ("to", "every", "keep", "environment", "metrics_dir")
 SHORTEST_INTERVAL_S = 10
-SHORTEST_WITHOUT_UNIT_S = 300  # A smaller number probably means hours or minutes. As seconds, it would soon delete all older snapshots.
+# A smaller number probably means hours or minutes. As seconds, it would soon delete all older snapshots.
+SHORTEST_WITHOUT_UNIT_S = 300
 LONGEST_TICK_S = 300
 METRICS_DIR = "/var/lib/prometheus/node-exporter"  # The textfile directory of Debian's and Ubuntu's node exporter.
 EXAMPLE = "{to: ':s3:backups/production', every: 1h, keep: 48}"
@@ -26,8 +27,8 @@ EXAMPLE = "{to: ':s3:backups/production', every: 1h, keep: 48}"
 class Schedule:
     """The settings of scheduled snapshots.
 
-    `to` is a directory or an rclone remote, and `environment` holds rclone's settings. `every` is in seconds. With a `keep` of 0, nothing
-    is deleted.
+    `to` is a directory or an rclone remote, and `environment` holds rclone's settings. `every` is in seconds. With a
+    `keep` of 0, nothing is deleted.
     """
 
     to: str
@@ -38,13 +39,19 @@ class Schedule:
 
     @classmethod
     def parse(cls, given: t.Any) -> Schedule:
-        """Return the settings in a dictionary. Raise RaftError for an invalid one, without quoting a value that may be secret."""
+        """Return the settings in a dictionary.
+
+        Raise RaftError for an invalid one, without quoting a value that may be secret.
+        """
         if not isinstance(given, dict):
             raise RaftError(f"it must be a dictionary such as {EXAMPLE}, or false")
         values = {name: value for name, value in given.items() if value is not None}
         for name in sorted(set(map(str, values)) - set(KEYS)):
             like = difflib.get_close_matches(name, KEYS, n=1)
-            raise RaftError(f"it has the unknown key {name}; {f'did you mean {like[0]}?' if like else 'its keys are ' + ', '.join(KEYS)}")
+            raise RaftError(
+                f"it has the unknown key {name}; "
+                f"{f'did you mean {like[0]}?' if like else 'its keys are ' + ', '.join(KEYS)}"
+            )
         interval = str(values.get("every", cls.every)).strip()
         every = int(seconds(interval))
         if every < (SHORTEST_INTERVAL_S if interval[-1].isalpha() else SHORTEST_WITHOUT_UNIT_S):
@@ -55,7 +62,9 @@ class Schedule:
         metrics_dir = str(values.get("metrics_dir") or "")
         if metrics_dir and not metrics_dir.startswith("/"):
             raise RaftError("metrics_dir must be an absolute path")
-        return cls(_target(values.get("to")), every, int(keep), _environment(values.get("environment") or {}), metrics_dir)
+        return cls(
+            _target(values.get("to")), every, int(keep), _environment(values.get("environment") or {}), metrics_dir
+        )
 
     @property
     def directory(self) -> str:
@@ -77,9 +86,14 @@ def _target(given: t.Any) -> str:
             raise RaftError("`to` must be a directory of its own, not /")
         return to.rstrip("/")
     if re.match(r":?[\w. -]+,", to):
-        raise RaftError("`to` has options, which would appear in the process list. Move them to `environment`, as in RCLONE_S3_ENDPOINT")
+        raise RaftError(
+            "`to` has options, which would appear in the process list. Move them to `environment`, as in "
+            "RCLONE_S3_ENDPOINT"
+        )
     if "://" in to:
-        raise RaftError("`to` is a URL. Write it as rclone does, such as :s3:BUCKET/PATH, with the endpoint in `environment`")
+        raise RaftError(
+            "`to` is a URL. Write it as rclone does, such as :s3:BUCKET/PATH, with the endpoint in `environment`"
+        )
     if not re.match(r":?\w[\w. -]*:", to):
         raise RaftError("`to` must be an absolute path, or an rclone remote such as :s3:BUCKET/PATH")
     return to if to.endswith(":/") else to.rstrip("/")

@@ -34,7 +34,8 @@ DIRECTORY_NOT_FOUND = 3  # An exit status of rclone.
 REQUEST_TIMEOUT_S = 120.0
 TRANSFER_TIMEOUT_S = 6 * 3600.0
 SECRET_NAME = re.compile(r"KEY|SECRET|PASS|TOKEN|CREDENTIAL|SAS|URL|HEADER|PROXY|CONNECTION", re.IGNORECASE)
-# By default rclone retries a dead endpoint for minutes, and tries to create the bucket, which a key for one bucket may not do.
+# By default rclone retries a dead endpoint for minutes, and tries to create the bucket, which a key for one bucket may
+# not do.
 DEFAULTS = {
     "RCLONE_CONFIG": os.devnull,
     "RCLONE_CONTIMEOUT": "10s",
@@ -42,10 +43,12 @@ DEFAULTS = {
     "RCLONE_RETRIES": "1",
     "RCLONE_LOW_LEVEL_RETRIES": "3",
     "RCLONE_S3_NO_CHECK_BUCKET": "true",
-    # The job reads each file back. rclone's own check fails at stores without versions, and at buckets that encrypt with KMS.
+    # The job reads each file back. rclone's own check fails at stores without versions, and at buckets that encrypt
+    # with KMS.
     "RCLONE_S3_NO_HEAD": "true",
     "RCLONE_IGNORE_CHECKSUM": "true",
-    "RCLONE_S3_UPLOAD_CUTOFF": "4G",  # An upload in parts needs buffers, and leaves invisible parts behind if it is cut.
+    # An upload in parts needs buffers, and leaves invisible parts behind if it is cut.
+    "RCLONE_S3_UPLOAD_CUTOFF": "4G",
 }
 
 
@@ -67,8 +70,12 @@ class Target:
     def files(self) -> dict[str, int]:
         """Return the size of each file by its name. A directory that does not exist yet is empty."""
         output: list[bytes] = []
-        try:  # Without the final slash, rclone would ask whether the directory is an object, which a key for its files may not do.
-            self._run("list", ["lsjson", "--files-only", "--no-modtime", "--no-mimetype"], self._path(""), write=output.append)
+        # Without the final slash, rclone would ask whether the directory is an object, which a key for its files may
+        # not do.
+        try:
+            self._run(
+                "list", ["lsjson", "--files-only", "--no-modtime", "--no-mimetype"], self._path(""), write=output.append
+            )
         except RcloneError as exc:
             if exc.status == DIRECTORY_NOT_FOUND:
                 return {}
@@ -76,7 +83,9 @@ class Target:
         try:
             return {item["Name"]: item["Size"] for item in json.loads(b"".join(output))}
         except (ValueError, KeyError, TypeError):
-            raise RaftError(f"rclone's list of {self.place} cannot be read; check the RCLONE_ variables in environment") from None
+            raise RaftError(
+                f"rclone's list of {self.place} cannot be read; check the RCLONE_ variables in environment"
+            ) from None
 
     def upload(self, path: str, name: str, sha256: str) -> None:
         """Store the local file `path`, read it back, and raise ArchiveError unless it has the hash `sha256`."""
@@ -96,12 +105,17 @@ class Target:
             self.upload(stream.name, name, hashlib.sha256(text.encode()).hexdigest())
 
     def download(self, name: str, write: t.Callable[[bytes], t.Any]) -> str:
-        """Pass a snapshot to `write` piece by piece, and return its hash. Raise ArchiveError if its stored checksum differs."""
+        """Pass a snapshot to `write` piece by piece, and return its hash.
+
+        Raise ArchiveError if its stored checksum differs.
+        """
         line: list[bytes] = []
         self._run("read from", ["cat", "--head", "1024"], self._path(name + CHECKSUM), write=line.append)
         expected = b"".join(line).decode("ascii", "replace")[:64]
         if not expected:
-            raise ArchiveError(f"{self._path(name)} has no checksum file, so it is missing or its upload was never finished")
+            raise ArchiveError(
+                f"{self._path(name)} has no checksum file, so it is missing or its upload was never finished"
+            )
         if self._read(name, write) != expected:
             raise ArchiveError(f"{self._path(name)} is damaged: it does not match its checksum in {name}{CHECKSUM}")
         return expected
@@ -132,7 +146,10 @@ class Target:
         write: t.Callable[[bytes], t.Any] = len,
         timeout: float = REQUEST_TIMEOUT_S,
     ) -> None:
-        """Run rclone and pass its output to `write`. The credentials are in its environment, which other accounts cannot read."""
+        """Run rclone and pass its output to `write`.
+
+        The credentials are in its environment, which other accounts cannot read.
+        """
         inherited = {name: os.environ[name] for name in ("PATH", "HOME", "TMPDIR") if name in os.environ}
         if account := _job_account():
             inherited["HOME"] = account.pw_dir
@@ -159,7 +176,9 @@ class Target:
                 write(piece)
             if status := process.wait():
                 errors.seek(0)
-                reason = f"it was killed, or took more than {timeout:g} s" if status < 0 else self._reason(errors.read())
+                reason = (
+                    f"it was killed, or took more than {timeout:g} s" if status < 0 else self._reason(errors.read())
+                )
                 raise RcloneError(f"rclone cannot {verb} {self.place}: {reason}", status)
 
     def _reason(self, log: bytes) -> str:
@@ -173,14 +192,19 @@ class Target:
 
 
 def _job_account() -> pwd.struct_passwd | None:
-    """Return the snapshot job's account if this process can switch to it. A network file system may deny access to root."""
+    """Return the snapshot job's account if this process can switch to it.
+
+    A network file system may deny access to root.
+    """
     with contextlib.suppress(KeyError):
         return pwd.getpwnam(ACCOUNT) if os.geteuid() == 0 else None
     return None
 
 
 def _preparation(account: pwd.struct_passwd | None) -> t.Callable[[], None]:
-    """Return a function for a new process to call, so that it runs under `account` and is killed when this process ends."""
+    """Return a function for a new process to call, so that it runs under `account` and is killed when this process
+    ends.
+    """
     prctl, parent = ctypes.CDLL(None).prctl, os.getpid()
     switch = switch_to(account.pw_uid, account.pw_gid) if account else None
 

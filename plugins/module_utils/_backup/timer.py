@@ -24,7 +24,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import A
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import METRICS_DIR, Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import ACCOUNT
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    RaftError,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import SYSTEMD
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
@@ -36,7 +42,8 @@ RUNS_THE_JOB = "import ctypes, http.client, ssl, sys, tarfile; sys.exit(sys.vers
 PUBLIC_FILE, PUBLIC_DIRECTORY = Owner("root", "root", 0o644), Owner("root", "root", 0o755)
 PRIVATE_FILE, PRIVATE_DIRECTORY = Owner("root", ACCOUNT, 0o640), Owner("root", ACCOUNT, 0o750)
 SHORTEST_TIME_LIMIT_S = 3600
-# systemd gives each run its own /tmp and /var/tmp, and deletes them afterwards. The job's own directories are removed with it.
+# systemd gives each run its own /tmp and /var/tmp, and deletes them afterwards. The job's own directories are removed
+# with it.
 TEMPORARY = ("/tmp", "/var/tmp", STATE_ROOT, SETTINGS_ROOT)
 
 SERVICE = """# Managed by Ansible, with holdfast.raft.snapshot_job: changes made here do not last.
@@ -99,12 +106,20 @@ class Timer:
         """Install the job and enable its timer. Return whether the target or its credentials have changed."""
         changes, schedule, installed = self.changes, settings.schedule, self._installed()
         if schedule.metrics_dir and not os.path.isdir(schedule.metrics_dir):
-            raise RaftError(f"metrics_dir: there is no directory {schedule.metrics_dir}. Install the node exporter first")
+            raise RaftError(
+                f"metrics_dir: there is no directory {schedule.metrics_dir}. Install the node exporter first"
+            )
         for place in TEMPORARY if schedule.directory else ():
             if f"{os.path.realpath(schedule.directory)}/".startswith(f"{os.path.realpath(place)}/"):
-                raise RaftError(f"snapshots in or below {place} would be deleted with the job's own files. Set `to` to another directory")
+                raise RaftError(
+                    f"snapshots in or below {place} would be deleted with the job's own files. Set `to` to another "
+                    "directory"
+                )
         if schedule.directory and not os.path.isdir(os.path.dirname(schedule.directory)):
-            raise RaftError(f"there is no directory {os.path.dirname(schedule.directory)} for the snapshots. Create or mount it first")
+            raise RaftError(
+                f"there is no directory {os.path.dirname(schedule.directory)} for the snapshots. Create or mount it "
+                "first"
+            )
         changes.account(ACCOUNT, ACCOUNT, STATE_ROOT)
         for directory, owner in (
             (SETTINGS_ROOT, PUBLIC_DIRECTORY),
@@ -126,13 +141,20 @@ class Timer:
         edited = [changes.file(path, text, PUBLIC_FILE, shown=str) for path, text in self._units(schedule).items()]
         if any(edited) or not self._is_enabled():
             changes.do(f"timer {self.unit}.timer", self._enable)
-        return not installed or (installed.schedule.to, installed.schedule.environment) != (schedule.to, schedule.environment)
+        return not installed or (installed.schedule.to, installed.schedule.environment) != (
+            schedule.to,
+            schedule.environment,
+        )
 
     def run(self, snapshot: bool, replaces: str = "") -> None:
-        """Run the job once and wait for it. With `snapshot`, the leader stores one even if none is due. Raise RaftError if it fails."""
+        """Run the job once and wait for it.
+
+        With `snapshot`, the leader stores one even if none is due. Raise RaftError if it fails.
+        """
         service, request = f"{self.unit}.service", f"{self._settings}/{job.REQUEST}"
         if self._systemctl("show", "-p", "ActiveState", service).endswith("activating"):
-            self._module.run_command(["systemctl", "start", service])  # Wait for the run in progress, which has not seen the request.
+            # Wait for the run in progress, which has not seen the request.
+            self._module.run_command(["systemctl", "start", service])
         Changes(self._module, dry=False).file(
             request, json.dumps(dataclasses.asdict(job.Request(int(time.time()), snapshot, replaces))), PRIVATE_FILE
         )
@@ -147,7 +169,8 @@ class Timer:
     def remove(self, urls: t.Sequence[str], ends_schedule: bool) -> list[str]:
         """Remove the job and revoke its token, and return warnings. Stored snapshots stay.
 
-        `urls` are other servers to ask, since this host's may have left the cluster. With `ends_schedule`, the record is deleted too.
+        `urls` are other servers to ask, since this host's may have left the cluster. With `ends_schedule`, the record
+        is deleted too.
         """
         installed, warnings = self._installed(), []
         paths = [f"{SYSTEMD}/{self.unit}.{kind}" for kind in ("timer", "service")]
@@ -156,7 +179,10 @@ class Timer:
         if installed and self.token and not self.changes.dry:
             apis = [dataclasses.replace(installed.api(self.token), url=url.rstrip("/"), timeout=5) for url in urls]
             if apis and not any(_retire(api, ends_schedule) for api in apis):
-                warnings.append("the snapshot job's token could not be revoked, because no server responds. It expires within 32 days")
+                warnings.append(
+                    "the snapshot job's token could not be revoked, because no server responds. It expires within 32 "
+                    "days"
+                )
         for path in (*paths, *([self._metrics_link(installed.schedule)] if installed else [])):
             self.changes.no_file(path)
         for directory in filter(os.path.isdir, (self.state, self._settings)):
@@ -177,10 +203,14 @@ class Timer:
         return f"{line} (see journalctl -u {service})" if line else f"see journalctl -u {service}"
 
     def _python(self) -> str:
-        """Return the job's interpreter. The system's is preferred, because its path outlasts an upgrade of the distribution."""
+        """Return the job's interpreter.
+
+        The system's is preferred, because its path outlasts an upgrade of the distribution.
+        """
         own = os.path.realpath(sys.executable)
         suitable = os.path.realpath(SYSTEM_PYTHON) == own or (
-            os.access(SYSTEM_PYTHON, os.X_OK) and not self._module.run_command([SYSTEM_PYTHON, "-I", "-c", RUNS_THE_JOB])[0]
+            os.access(SYSTEM_PYTHON, os.X_OK)
+            and not self._module.run_command([SYSTEM_PYTHON, "-I", "-c", RUNS_THE_JOB])[0]
         )
         return SYSTEM_PYTHON if suitable else own
 
@@ -217,8 +247,12 @@ class Timer:
         }
 
     def _is_enabled(self) -> bool:
-        state = self._systemctl("show", "-p", "ActiveState,UnitFileState,NeedDaemonReload", f"{self.unit}.timer", f"{self.unit}.service")
-        return {"ActiveState=active", "UnitFileState=enabled"} <= set(state.split()) and "NeedDaemonReload=yes" not in state
+        state = self._systemctl(
+            "show", "-p", "ActiveState,UnitFileState,NeedDaemonReload", f"{self.unit}.timer", f"{self.unit}.service"
+        )
+        return {"ActiveState=active", "UnitFileState=enabled"} <= set(
+            state.split()
+        ) and "NeedDaemonReload=yes" not in state
 
     def _enable(self) -> None:
         self._systemctl("daemon-reload")
@@ -238,7 +272,10 @@ class Timer:
 
 
 def token_works(api: Api) -> bool:
-    """Return whether the cluster accepts the job's token and has the mount for its record. Raise RaftError if that cannot be asked."""
+    """Return whether the cluster accepts the job's token and has the mount for its record.
+
+    Raise RaftError if that cannot be asked.
+    """
     if not api.token:
         return False
     try:
@@ -252,7 +289,9 @@ def token_works(api: Api) -> bool:
 
 
 def without_environment(text: str) -> str:
-    """Return the text of a settings file for the diff: without the CA, and with only the names of rclone's variables."""
+    """Return the text of a settings file for the diff: without the CA, and with only the names of rclone's
+    variables.
+    """
     try:
         settings = json.loads(text)
         settings["schedule"]["environment"] = sorted(settings["schedule"]["environment"])

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The comparison of holdfast_audit with a cluster's audit devices, before a build changes a server. This module does no I/O."""
+"""The comparison of holdfast_audit with a cluster's audit devices, before a build changes a server.
+
+This module does no I/O.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +20,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import OPE
 Blocks = t.Mapping[str, t.Mapping[str, t.Sequence[str]]]
 
 
-def compare(wanted: t.Sequence[Device], product: Product, enabled: _audit.Table, blocks: Blocks, leader: str) -> list[str]:
+def compare(
+    wanted: t.Sequence[Device], product: Product, enabled: _audit.Table, blocks: Blocks, leader: str
+) -> list[str]:
     """Raise Refused or RaftError if the wanted devices conflict with the enabled ones. Otherwise return warnings.
 
-    sys/audit does not say where a device came from. But a leader removes each declared device that it has no block for, so all others
-    came through the API. If the leader's host is not in the run, the other hosts stand in for it.
+    sys/audit does not say where a device came from. But a leader removes each declared device that it has no block for,
+    so all others came through the API. If the leader's host is not in the run, the other hosts stand in for it.
     """
     known = [blocks[leader]] if leader in blocks else list(blocks.values())
     declared = {path for host in known for path in host["configured"]}
@@ -31,17 +36,21 @@ def compare(wanted: t.Sequence[Device], product: Product, enabled: _audit.Table,
         path = f"{device.path}/"
         if not device.declare and (path not in enabled or path in declared):
             warnings.append(
-                f"the audit device {path} will log nothing: it has declare: false, and was not enabled through the API. Unless a "
-                "migration or a restore is about to bring it, remove declare: false from holdfast_audit"
+                f"the audit device {path} will log nothing: it has declare: false, and was not enabled through the "
+                "API. Unless a migration or a restore is about to bring it, remove declare: false from holdfast_audit"
             )
         elif device.declare and product == OPENBAO:
             if fault := _audit.clash(device, enabled, declared if known else enabled):
-                limit = "" if leader in blocks else ". If the leader's configuration declares it, include that host in the run instead"
+                limit = (
+                    ""
+                    if leader in blocks
+                    else ". If the leader's configuration declares it, include that host in the run instead"
+                )
                 raise Refused(f"{fault}{limit}. Nothing was changed")
             if path in enabled and not known:
                 warnings.append(
-                    f"no host in this run shows whether the audit device {path} was enabled through the API. If it was, these servers "
-                    "cannot become the leader. Run again without --limit"
+                    f"no host in this run shows whether the audit device {path} was enabled through the API. If it "
+                    "was, these servers cannot become the leader. Run again without --limit"
                 )
     return warnings
 
@@ -51,7 +60,8 @@ def check_without_leader(blocks: Blocks) -> None:
     added = [set(host["added"]) for host in blocks.values()]
     if added and (paths := set.intersection(*added)):
         raise Refused(
-            f"holdfast_audit adds or changes the audit device {', '.join(sorted(paths))}, and the enabled devices cannot be read without "
-            "a leader and a token. A conflict with them would keep OpenBao from electing a leader. Bring the cluster into service "
-            "without this change first. If the change is the repair, set holdfast_force=true. Nothing was changed"
+            f"holdfast_audit adds or changes the audit device {', '.join(sorted(paths))}, and the enabled devices "
+            "cannot be read without a leader and a token. A conflict with them would keep OpenBao from electing a "
+            "leader. Bring the cluster into service without this change first. If the change is the repair, set "
+            "holdfast_force=true. Nothing was changed"
         )

@@ -13,10 +13,21 @@ import sys
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, VOTER, ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import (
+    NON_VOTER,
+    VOTER,
+    ClusterView,
+    Node,
+    Server,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, UNMANAGED_PLAYBOOKS, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._products import (
+    HOLDFAST,
+    KINDS,
+    UNMANAGED_PLAYBOOKS,
+    version_numbers,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.join import taken
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart, plan
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, name_of
@@ -29,12 +40,15 @@ LIBRARIES = ("requests", "cryptography")
 
 
 def check_libraries() -> None:
-    """Raise Refused if a required Python library is missing. Otherwise that would only show after the servers were installed."""
+    """Raise Refused if a required Python library is missing.
+
+    Otherwise that would only show after the servers were installed.
+    """
     missing = [name for name in LIBRARIES if importlib.util.find_spec(name) is None]
     if missing:
         raise Refused(
-            f"Python libraries are missing; run: pip install {' '.join(missing)}, for {sys.executable}, which runs ansible-playbook; "
-            f"{UNCHANGED}"
+            f"Python libraries are missing; run: pip install {' '.join(missing)}, for {sys.executable}, which runs "
+            f"ansible-playbook; {UNCHANGED}"
         )
 
 
@@ -69,14 +83,17 @@ class Work:
     joining: tuple[Host, ...] = ()
     fresh: tuple[Host, ...] = ()  # joining hosts that have no data yet, and so restart without a safety check
     threshold: int = 0
-    unformed: bool = False  # the data is in a database and no server has Raft state, so the first one forms a new cluster
+    # the data is in a database and no server has Raft state, so the first one forms a new cluster
+    unformed: bool = False
 
     def needing_shares(self, leave_sealed: bool) -> list[Host]:
         """Return the hosts that need unseal keys. With `leave_sealed`, someone else unseals, so there are none."""
         return [] if leave_sealed else list(dict.fromkeys([*self.restarting, *self.sealed, *self.joining]))
 
     def described(self, leave_sealed: bool) -> str:
-        """Return a text that lists the hosts that need unseal keys by reason, such as "n1 to be restarted; n2 to join"."""
+        """Return a text that lists the hosts that need unseal keys by reason, such as "n1 to be restarted; n2 to
+        join".
+        """
         parts = [("to be restarted", self.restarting), ("sealed or stopped", self.sealed), ("to join", self.joining)]
         wanted = self.needing_shares(leave_sealed)
         named = [(words, [host.host for host in hosts if host in wanted]) for words, hosts in parts]
@@ -86,8 +103,8 @@ class Work:
 def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = False) -> Work:
     """Determine which of the hosts in the playbook run must be restarted, unsealed or joined to the cluster.
 
-    `nodes` maps each URL to its server's status, and is empty if no server could be queried. `no_ca` means that the CA does not exist
-    yet, so hosts outside the run cannot be queried later either.
+    `nodes` maps each URL to its server's status, and is empty if no server could be queried. `no_ca` means that the CA
+    does not exist yet, so hosts outside the run cannot be queried later either.
 
     Raises Refused if the run would create a new cluster although a host outside the run may already have one.
     """
@@ -95,12 +112,16 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
     initialized = bool(answers) or any(host.state for host in hosts)
     present = [host for host in hosts if host.present]
     if not initialized:
-        silent = [host.host for host in hosts if not host.present and (no_ca or (host.url in nodes and not nodes[host.url].reachable))]
+        silent = [
+            host.host
+            for host in hosts
+            if not host.present and (no_ca or (host.url in nodes and not nodes[host.url].reachable))
+        ]
         if present and silent:
             raise Refused(
-                f"{', '.join(silent)} of the inventory group do not respond and take no part in this run, "
-                "so it is not known whether they have a cluster already; "
-                f"{UNCHANGED}. The first build needs all hosts: run it without --limit, and take hosts that are lost out of the group"
+                f"{', '.join(silent)} of the inventory group do not respond and take no part in this run, so it is not "
+                f"known whether they have a cluster already; {UNCHANGED}. The first build needs all hosts: run it "
+                "without --limit, and take hosts that are lost out of the group"
             )
         return Work(False, fresh=tuple(host for host in present if host.restart))
     automatic = bool(answers) and all(node.seal_type not in ("", SHAMIR) for node in answers)
@@ -120,7 +141,11 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
         if host.restart:
             (fresh if empty else restarting).append(host)
     threshold = 0 if automatic else max((node.threshold for node in answers), default=1) or 1
-    unformed = bool(answers) and all(node.shared for node in answers) and all(host.present and not host.state for host in hosts)
+    unformed = (
+        bool(answers)
+        and all(node.shared for node in answers)
+        and all(host.present and not host.state for host in hosts)
+    )
     return Work(True, tuple(restarting), tuple(sealed), tuple(joining), tuple(fresh), threshold, unformed)
 
 
@@ -136,7 +161,10 @@ def work_of_recovery(work: Work, hosts: t.Sequence[Host], unmanaged: t.Iterable[
 
 
 def seal_type(nodes: t.Iterable[Node]) -> str:
-    """Return the seal type that all reachable servers report. Return "" if they differ, none responds or a migration is pending."""
+    """Return the seal type that all reachable servers report.
+
+    Return "" if they differ, none responds or a migration is pending.
+    """
     types = {"" if node.migrates else node.seal_type for node in nodes if node.reachable and node.initialized}
     return types.pop() if len(types) == 1 else ""
 
@@ -150,65 +178,80 @@ def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host
 def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
     """Return the name of the product to install. `servers` has each host's product and version, such as `Vault 2.0.1`.
 
-    Raises Refused if the products differ, or if a version is older than the leader's. OpenBao and Vault cannot read data that a newer
-    version wrote.
+    Raises Refused if the products differ, or if a version is older than the leader's. OpenBao and Vault cannot read
+    data that a newer version wrote.
     """
     leading = next((node for node in nodes if node.reachable and node.is_leader), None)
     for kind, _blank, version in (server.partition(" ") for server in servers):
-        if version and leading and leading.product == kind and version_numbers(leading.version) > version_numbers(version):
+        if (
+            version
+            and leading
+            and leading.product == kind
+            and version_numbers(leading.version) > version_numbers(version)
+        ):
             raise Refused(
-                f"holdfast_release is {kind} {version}, but the leader runs {leading.version}, which no older version can follow; "
-                f"{UNCHANGED}. Set it to a release of {leading.version} or later. To roll back, restore a snapshot from before the "
-                f"upgrade into a new cluster of {version}"
+                f"holdfast_release is {kind} {version}, but the leader runs {leading.version}, which no older version "
+                f"can follow; {UNCHANGED}. Set it to a release of {leading.version} or later. To roll back, restore a "
+                f"snapshot from before the upgrade into a new cluster of {version}"
             )
     kinds = sorted({server.partition(" ")[0] for server in servers}) or [HOLDFAST.name]
     if len(kinds) > 1:
         raise Refused(
-            f"the hosts of the run would get servers of {' and '.join(kinds)}, which cannot form one cluster; {UNCHANGED}. Set the same "
-            "holdfast_release for all of them, for example as a group variable"
+            f"the hosts of the run would get servers of {' and '.join(kinds)}, which cannot form one cluster; "
+            f"{UNCHANGED}. Set the same holdfast_release for all of them, for example as a group variable"
         )
     return kinds[0]
 
 
 def check_oldest(servers: t.Sequence[str]) -> None:
-    """Raise Refused if a new cluster would use a version that is too old. Existing clusters are exempt, so that they can be upgraded."""
+    """Raise Refused if a new cluster would use a version that is too old.
+
+    Existing clusters are exempt, so that they can be upgraded.
+    """
     for name, _blank, version in (server.partition(" ") for server in servers):
         if version and version_numbers(version) < KINDS[name].oldest:
             raise Refused(
-                f"holdfast_release is {name} {version}, and a new cluster needs {'.'.join(map(str, KINDS[name].oldest))} or later; "
-                f"{UNCHANGED}. Use a newer release file"
+                f"holdfast_release is {name} {version}, and a new cluster needs "
+                f"{'.'.join(map(str, KINDS[name].oldest))} or later; {UNCHANGED}. Use a newer release file"
             )
 
 
 def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind: str) -> None:
     """Raise Refused if something other than the product `kind` responds at an inventory address.
 
-    The run would install a server next to it, which would take over its port at its next restart. `strangers` maps each such URL to a
-    description.
+    The run would install a server next to it, which would take over its port at its next restart. `strangers` maps each
+    such URL to a description.
     """
     found = [f"{strangers[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in strangers]
     if found:
         raise Refused(
-            f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work with existing OpenBao "
-            f"and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to their systemd unit. To install new "
-            f"servers of {kind} next to them, use other ports (holdfast_node_api_addr)"
+            f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work with "
+            f"existing OpenBao and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to their "
+            f"systemd unit. To install new servers of {kind} next to them, use other ports (holdfast_node_api_addr)"
         )
 
 
 def check_reachable(
-    hosts: t.Sequence[Host], unreached: t.Mapping[str, str], advice: t.Mapping[str, str] | None = None, outcome: str = UNCHANGED
+    hosts: t.Sequence[Host],
+    unreached: t.Mapping[str, str],
+    advice: t.Mapping[str, str] | None = None,
+    outcome: str = UNCHANGED,
 ) -> None:
-    """Raise Refused if this controller could not reach a server that it installs. `unreached` maps each such URL to the reason.
+    """Raise Refused if this controller could not reach a server that it installs.
+
+    `unreached` maps each such URL to the reason.
 
     `advice` says for each host with a firewall how to open its port.
     """
-    commands = "".join(f"\n{advice[host.host]}" for host in hosts if advice and host.host in advice and host.url in unreached)
+    commands = "".join(
+        f"\n{advice[host.host]}" for host in hosts if advice and host.host in advice and host.url in unreached
+    )
     found = [f"{host.url} of {host.host} ({unreached[host.url]})" for host in hosts if host.url in unreached]
     if found:
         raise Refused(
-            f"this controller cannot reach {', '.join(found)}; {outcome}. The playbooks call each server's API directly from the "
-            "controller, not through SSH: open its port, run them on a machine that reaches it, such as the jump host, or set another "
-            f"address (holdfast_node_api_addr){commands}"
+            f"this controller cannot reach {', '.join(found)}; {outcome}. The playbooks call each server's API "
+            "directly from the controller, not through SSH: open its port, run them on a machine that reaches it, such "
+            f"as the jump host, or set another address (holdfast_node_api_addr){commands}"
         )
 
 
@@ -226,7 +269,8 @@ def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
     """Raise Refused if unseal keys are needed and unavailable. `problem` is the reason, or "" if they are available."""
     if problem and work.threshold and work.needing_shares(leave_sealed):
         raise Refused(
-            f"{work.described(leave_sealed)}: this needs the unseal keys, and {problem}; {UNCHANGED}. {advice(work, leave_sealed)}"
+            f"{work.described(leave_sealed)}: this needs the unseal keys, and {problem}; {UNCHANGED}. "
+            f"{advice(work, leave_sealed)}"
         )
 
 
@@ -236,11 +280,15 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
     `problem` is the reason, or "" if a token can.
     """
     if problem:
-        later = ". With holdfast_restart=false the servers keep running without a restart" if work.restarting and not work.joining else ""
+        later = (
+            ". With holdfast_restart=false the servers keep running without a restart"
+            if work.restarting and not work.joining
+            else ""
+        )
         raise Refused(
-            f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and {problem}; "
-            f"{UNCHANGED}. {advice(work, leave_sealed)}{later}. If you have no valid token, see The root token in "
-            "docs/tokens-and-policies.md"
+            f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and "
+            f"{problem}; {UNCHANGED}. {advice(work, leave_sealed)}{later}. If you have no valid token, see The root "
+            "token in docs/tokens-and-policies.md"
         )
 
 
@@ -253,8 +301,8 @@ def check_audit(leader: Client) -> None:
         _check_finished(leader, "holdfast_audit", "would not audit")
     except Forbidden:
         raise Refused(
-            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to check that the upgrade is finished; {UNCHANGED}. Run the "
-            "playbook policies, which adds this permission to the policy holdfast-members"
+            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to check that the upgrade is finished; "
+            f"{UNCHANGED}. Run the playbook policies, which adds this permission to the policy holdfast-members"
         ) from None
 
 
@@ -282,13 +330,13 @@ def _check_finished(leader: Client, variable: str, because: str) -> None:
 def check_joins(work: Work, observed: ClusterObservation, leave_sealed: bool) -> None:
     """Raise Refused if a join cannot succeed.
 
-    That is the case if the cluster has no leader and the run unseals no server that could become one, or if a joining server has the node
-    ID of an existing voter.
+    That is the case if the cluster has no leader and the run unseals no server that could become one, or if a joining
+    server has the node ID of an existing voter.
     """
     if work.joining and not work.unformed and observed.view is None and (leave_sealed or not work.sealed):
         raise Refused(
-            f"{', '.join(host.host for host in work.joining)} cannot join: {observed.unknown}; {UNCHANGED}. Start and unseal the "
-            "cluster's servers first, and run again"
+            f"{', '.join(host.host for host in work.joining)} cannot join: {observed.unknown}; {UNCHANGED}. Start and "
+            "unseal the cluster's servers first, and run again"
         )
     for host in work.joining:
         server = observed.view.get(host.node_id) if observed.view else None
@@ -299,8 +347,8 @@ def check_joins(work: Work, observed: ClusterObservation, leave_sealed: bool) ->
 def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], observed: ClusterObservation) -> None:
     """Raise Refused if the inventory gives a member a different node ID from its real one.
 
-    A holdfast server would fail to restart, and operations by node ID would miss it or affect another server. `nodes` maps each URL to
-    its state.
+    A holdfast server would fail to restart, and operations by node ID would miss it or affect another server. `nodes`
+    maps each URL to its state.
     """
     for host in hosts:
         node = nodes.get(host.url)
@@ -309,28 +357,37 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], obser
             known = observed.view.meant(host.node_id, host.url)
             if known is not None:
                 raise Refused(
-                    f"{host.host} is the member {known.node_id} of the cluster, and the inventory calls it {host.node_id}; {UNCHANGED}. "
-                    f"The identity of a server never changes: set holdfast_node_id={known.node_id} for it"
+                    f"{host.host} is the member {known.node_id} of the cluster, and the inventory calls it "
+                    f"{host.node_id}; {UNCHANGED}. The identity of a server never changes: set "
+                    f"holdfast_node_id={known.node_id} for it"
                 )
 
 
 def with_member_ids(hosts: t.Sequence[Host], work: Work, observed: ClusterObservation) -> tuple[list[Host], Work]:
-    """Return `hosts` and `work` with the inventory's node IDs replaced by those that the cluster has for the same API addresses."""
+    """Return `hosts` and `work` with the inventory's node IDs replaced by those that the cluster has for the same API
+    addresses.
+    """
     named = {host: dataclasses.replace(host, node_id=name_of(observed.view, host.node_id, host.url)) for host in hosts}
     restarting, sealed, joining, fresh = (
         tuple(named[host] for host in part) for part in (work.restarting, work.sealed, work.joining, work.fresh)
     )
-    return list(named.values()), dataclasses.replace(work, restarting=restarting, sealed=sealed, joining=joining, fresh=fresh)
+    return list(named.values()), dataclasses.replace(
+        work, restarting=restarting, sealed=sealed, joining=joining, fresh=fresh
+    )
 
 
 def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation, leave_sealed: bool) -> None:
-    """Raise Refused if a planned restart would risk quorum loss, even after the playbook has unsealed and joined the other servers."""
+    """Raise Refused if a planned restart would risk quorum loss, even after the playbook has unsealed and joined the
+    other servers.
+    """
     if observed.view is None and work.sealed and not leave_sealed:
         return  # unsealing comes first, and safety is checked again before each restart
     foreseen = _predicted_state(work, observed, leave_sealed)
     for host in work.restarting:
         try:
-            check_restart(foreseen.view, foreseen.serving, host.node_id, alone=len(hosts) == 1, unknown=foreseen.unknown)
+            check_restart(
+                foreseen.view, foreseen.serving, host.node_id, alone=len(hosts) == 1, unknown=foreseen.unknown
+            )
         except Refused as exc:
             moved = observed.view is None and all(other.running for other in hosts if other.present)
             way_out = (
@@ -338,7 +395,9 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObserva
                 if moved
                 else "Bring the other servers back first, and run again"
             )
-            raise Refused(f"{host.host} has a pending change that needs a restart: {exc}; {UNCHANGED}. {way_out}") from None
+            raise Refused(
+                f"{host.host} has a pending change that needs a restart: {exc}; {UNCHANGED}. {way_out}"
+            ) from None
 
 
 def leader_last(hosts: t.Sequence[Host], observed: ClusterObservation) -> list[Host]:
@@ -348,8 +407,17 @@ def leader_last(hosts: t.Sequence[Host], observed: ClusterObservation) -> list[H
 
 
 def is_settled(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation) -> bool:
-    """Return whether every server in the playbook run is an unsealed member with the right role, and needs no restart."""
-    if not work.initialized or work.sealed or work.joining or work.restarting or observed.view is None or observed.view.leader is None:
+    """Return whether every server in the playbook run is an unsealed member with the right role, and needs no
+    restart.
+    """
+    if (
+        not work.initialized
+        or work.sealed
+        or work.joining
+        or work.restarting
+        or observed.view is None
+        or observed.view.leader is None
+    ):
         return False
     present = [host for host in hosts if host.present]
     if any(not observed.serving.get(host.node_id) for host in present):
@@ -361,11 +429,14 @@ def is_settled(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation
 
 
 def _predicted_state(work: Work, observed: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
-    """Predict the cluster's state before the first restart, when every other server in the run is started, unsealed and joined."""
+    """Predict the cluster's state before the first restart, when every other server in the run is started, unsealed and
+    joined.
+    """
     if observed.view is None:
         return observed
     view, serving = observed.view, dict(observed.serving)
-    # A dead unmanaged server has no known address, and its node ID may differ from its host name. Do not add a member for it.
+    # A dead unmanaged server has no known address, and its node ID may differ from its host name. Do not add a member
+    # for it.
     opened = [] if leave_sealed else [host for host in work.sealed if view.get(host.node_id)]
     for host in [*work.joining, *opened]:
         server = view.get(host.node_id) or Server(host.node_id, "", voter=not host.non_voter)

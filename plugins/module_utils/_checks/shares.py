@@ -10,7 +10,13 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, has_auto_unseal, kind_of, rekey_path, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._products import (
+    HOLDFAST,
+    has_auto_unseal,
+    kind_of,
+    rekey_path,
+    version_numbers,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Rekey
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
@@ -28,7 +34,8 @@ class Proof(t.NamedTuple):
 class Proofs(t.NamedTuple):
     """The results of testing a cluster's keys.
 
-    `shares` is the result for its unseal keys or, with auto-unseal, its recovery keys. `seal_key` is that for its static seal key.
+    `shares` is the result for its unseal keys or, with auto-unseal, its recovery keys. `seal_key` is that for its
+    static seal key.
     """
 
     shares: Proof
@@ -39,20 +46,32 @@ class Proofs(t.NamedTuple):
 
 
 def prove_keys(
-    leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[bytes] = (), may_begin_rekey: bool = False, routine: bool = False
+    leader: Client,
+    shares: t.Sequence[str],
+    seal_keys: t.Sequence[bytes] = (),
+    may_begin_rekey: bool = False,
+    routine: bool = False,
 ) -> Proofs:
-    """Test whether `shares` (unseal or recovery keys) and `seal_keys` (static seal keys) belong to the leader's cluster.
+    """Test whether `shares` (unseal or recovery keys) and `seal_keys` (static seal keys) belong to the leader's
+    cluster.
 
-    The keys are tried on the first records of a snapshot, which changes nothing. That cannot work for recovery keys without a static seal
-    key, or without Raft storage. With `may_begin_rekey`, the shares are then submitted to a trial rekey, which is cancelled before it
-    takes effect.
+    The keys are tried on the first records of a snapshot, which changes nothing. That cannot work for recovery keys
+    without a static seal key, or without Raft storage. With `may_begin_rekey`, the shares are then submitted to a trial
+    rekey, which is cancelled before it takes effect.
 
-    holdfast before 0.3 counts those records as a saved snapshot, which would hide a dead backup job. A `routine` test does without them.
+    holdfast before 0.3 counts those records as a saved snapshot, which would hide a dead backup job. A `routine` test
+    does without them.
     """
     seal = leader.get("sys/seal-status").body
-    is_counted = routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS
+    is_counted = (
+        routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS
+    )
     state = None if is_counted else present_state(leader)
-    unreadable = "that needs holdfast 0.3 or later" if is_counted else "the token may not read a snapshot, or the storage has none"
+    unreadable = (
+        "that needs holdfast 0.3 or later"
+        if is_counted
+        else "the token may not read a snapshot, or the storage has none"
+    )
     of_seal, index = Proof("unproven", unreadable if seal_keys else "no seal key was given"), -1
     if state is not None and seal_keys and state.seal_type == "static":
         index = next((number for number, key in enumerate(seal_keys) if state.opens_with_seal_key(key)), -1)
@@ -67,7 +86,13 @@ def prove_keys(
         of_shares = _by_rekey(Rekey(leader, rekey_path(seal), has_auto_unseal(seal)), usable)
     else:
         of_shares = Proof("unproven", unreadable if state is None else "only a rekey attempt could try them")
-    return Proofs(of_shares, of_seal, state.seal_type if state else str(seal.get("type") or ""), state.seal_key_id if state else "", index)
+    return Proofs(
+        of_shares,
+        of_seal,
+        state.seal_type if state else str(seal.get("type") or ""),
+        state.seal_key_id if state else "",
+        index,
+    )
 
 
 def _proof(accepted: bool) -> Proof:

@@ -20,10 +20,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 
 def options() -> _module.Spec:
     """Return the options that name the keys to verify."""
-    return {**_module.shares(), **{name: {"type": "path", "no_log": False} for name in ("seal_key_file", "previous_seal_key_file")}}
+    return {
+        **_module.shares(),
+        **{name: {"type": "path", "no_log": False} for name in ("seal_key_file", "previous_seal_key_file")},
+    }
 
 
-def verify(module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool, routine: bool) -> dict[str, object]:
+def verify(
+    module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool, routine: bool
+) -> dict[str, object]:
     """Try the keys that the module's options name on the cluster. A key that cannot be read is reported as unproven."""
     shares, seal_keys, unread = [], [], {}
     current, previous = module.params["seal_key_file"], module.params["previous_seal_key_file"]

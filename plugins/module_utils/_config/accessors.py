@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Auth methods in identity templates. Servers want their accessors, which each cluster generates. An entry gives their paths."""
+"""Auth methods in identity templates.
+
+Servers want their accessors, which each cluster generates. An entry gives their paths.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,10 @@ def _replaced(value: t.Any, pattern: re.Pattern[str], by: t.Callable[[re.Match[s
 
 
 def check(entry: Entry, table: Table) -> list[str]:
-    """Raise RaftError if a template names a path that is no auth method in `table`. Return a warning for each unknown accessor."""
+    """Raise RaftError if a template names a path that is no auth method in `table`.
+
+    Return a warning for each unknown accessor.
+    """
     text = "\n".join(texts_in(_fields(entry, table)))
     for path in BY_PATH.findall(text):
         if f"{path}/" not in table:
@@ -46,7 +52,9 @@ def check(entry: Entry, table: Table) -> list[str]:
 
 def resolved(entry: Entry, table: Table) -> Entry:
     """Return an entry with the accessor in place of each path. That of an auth method that is not enabled yet stays."""
-    data = _replaced(dict(_fields(entry, table)), BY_PATH, lambda found: str(table.get(f"{found[1]}/", {}).get("accessor", found[0])))
+    data = _replaced(
+        dict(_fields(entry, table)), BY_PATH, lambda found: str(table.get(f"{found[1]}/", {}).get("accessor", found[0]))
+    )
     return dataclasses.replace(entry, data=data) if data else entry
 
 

@@ -20,8 +20,8 @@ HIDDEN, HIDDEN_NEW = "(hidden)", "(hidden, written)"
 class Change:
     """An entry with the state of its object.
 
-    `actual` holds the object's fields, or None if it does not exist. `fields` names the declared fields that differ. If `secret` is true,
-    no value of the object may be shown.
+    `actual` holds the object's fields, or None if it does not exist. `fields` names the declared fields that differ. If
+    `secret` is true, no value of the object may be shown.
     """
 
     entry: Entry
@@ -35,7 +35,10 @@ class Change:
         return (self.actual is None or bool(self.fields)) if self.entry.present else self.actual is not None
 
     def diff(self) -> dict[str, str]:
-        """Return the change in Ansible's diff format. It shows only the declared fields that differ, and no write-only value."""
+        """Return the change in Ansible's diff format.
+
+        It shows only the declared fields that differ, and no write-only value.
+        """
         entry, actual = self.entry, self.actual or {}
         names = list(entry.data) if self.actual is None else self.fields
         before = {name: HIDDEN if self.secret else actual[name] for name in names if name in actual}

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The client of a configuration run. It collects the server's warnings, explains a 403, and hides secrets that the server repeats."""
+"""The client of a configuration run.
+
+It collects the server's warnings, explains a 403, and hides secrets that the server repeats.
+"""
 
 from __future__ import annotations
 
@@ -15,20 +18,31 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden
 
-SHORTEST_HIDDEN = 6  # A shorter value is hidden only in quotes. Elsewhere it is likely a part of the message, and would be given away.
+# A shorter value is hidden only in quotes. Elsewhere it is likely a part of the message, and would be given away.
+SHORTEST_HIDDEN = 6
 NEEDS_SUDO = ("sys/auth/", "sys/config/", "sys/plugins/catalog/")
 CAPABILITIES = "sys/capabilities-self"
 
 
 class ConfigClient(Client):
-    """A client that adds the warnings about its writes to `warnings`. `secrets` has the values to hide, by the path that gets them."""
+    """A client that adds the warnings about its writes to `warnings`.
 
-    def __init__(self, url: str, settings: Settings, warnings: list[str], secrets: t.Mapping[str, t.Collection[str]]) -> None:
+    `secrets` has the values to hide, by the path that gets them.
+    """
+
+    def __init__(
+        self, url: str, settings: Settings, warnings: list[str], secrets: t.Mapping[str, t.Collection[str]]
+    ) -> None:
         super().__init__(url, settings)
         self.warnings, self._secrets = warnings, secrets
 
     def _json(
-        self, method: str, path: str, body: t.Mapping[str, t.Any] | None, ok: t.Sequence[int], timeout: float | None = None
+        self,
+        method: str,
+        path: str,
+        body: t.Mapping[str, t.Any] | None,
+        ok: t.Sequence[int],
+        timeout: float | None = None,
     ) -> Response:
         name, query = unquote(path.partition("?")[0]), path.partition("?")[2]
         try:
@@ -36,11 +50,17 @@ class ConfigClient(Client):
         except Forbidden as exc:
             if name == CAPABILITIES:
                 raise
-            raise Forbidden(f"permission denied: {self._missing(method, name, query)}", exc.status, exc.url, exc.errors) from None
+            raise Forbidden(
+                f"permission denied: {self._missing(method, name, query)}", exc.status, exc.url, exc.errors
+            ) from None
         except ApiError as exc:
-            raise type(exc)(self._hidden(name, str(exc)), exc.status, exc.url, [self._hidden(name, text) for text in exc.errors]) from None
+            raise type(exc)(
+                self._hidden(name, str(exc)), exc.status, exc.url, [self._hidden(name, text) for text in exc.errors]
+            ) from None
         if method != "GET":
-            self.warnings += [f"{name}: {self._hidden(name, str(text))}" for text in response.body.get("warnings") or ()]
+            self.warnings += [
+                f"{name}: {self._hidden(name, str(text))}" for text in response.body.get("warnings") or ()
+            ]
             if name != CAPABILITIES and not name.startswith("identity/lookup/"):  # These only read.
                 _progress.record(f"{'deleted' if method == 'DELETE' else 'wrote'} {name}")
         return response
@@ -55,7 +75,9 @@ class ConfigClient(Client):
 
     def _missing(self, method: str, path: str, query: str) -> str:
         """Return which capability a refused request lacks, as far as the server says."""
-        wanted = {"GET": ["list" if "list=" in query else "read"], "DELETE": ["delete"]}.get(method, ["create", "update"])
+        wanted = {"GET": ["list" if "list=" in query else "read"], "DELETE": ["delete"]}.get(
+            method, ["create", "update"]
+        )
         path += "/" * (wanted == ["list"])
         with contextlib.suppress(ApiError):
             held = self.put(CAPABILITIES, {"paths": [path]}).data.get(path) or ()

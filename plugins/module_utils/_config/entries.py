@@ -39,7 +39,10 @@ SECRET_FIELDS = (
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
-    """One object of the API. The fields in `data` are compared with the server's. Those in `write_only` are only sent."""
+    """One object of the API.
+
+    The fields in `data` are compared with the server's. Those in `write_only` are only sent.
+    """
 
     path: str
     data: Fields = dataclasses.field(default_factory=dict, repr=False)
@@ -59,7 +62,10 @@ class Entry:
     @property
     def secrets(self) -> list[str]:
         """Return the texts that no message may repeat: the write-only values, and the passwords in addresses."""
-        return [*texts_in(self.write_only), *(found for text in texts_in(self.data) for found in passwords.found_in(text))]
+        return [
+            *texts_in(self.write_only),
+            *(found for text in texts_in(self.data) for found in passwords.found_in(text)),
+        ]
 
     def as_given(self) -> dict[str, t.Any]:
         """Return the entry in the form that `parse` takes."""
@@ -75,7 +81,8 @@ class Entry:
 class Configuration:
     """The entries and the options of a run.
 
-    `resend` has the paths to write even if nothing differs. With `resend_all`, so are all entries that have write-only fields.
+    `resend` has the paths to write even if nothing differs. With `resend_all`, so are all entries that have write-only
+    fields.
     """
 
     entries: t.Sequence[Entry]
@@ -137,7 +144,10 @@ def parse(given: t.Any) -> list[Entry]:
         if other := entries.get(entry.path):  # One is a mount, and the other is its `tune` path.
             if not (other.present and entry.present):
                 first = numbers[f"{entry.path}/tune" if other.present else entry.path]
-                raise RaftError(f"entries {first} and {number} have the same path, {entry.path}, and one is absent; remove the other")
+                raise RaftError(
+                    f"entries {first} and {number} have the same path, {entry.path}, and one is absent; remove the "
+                    "other"
+                )
             entry = Entry(entry.path, merged(other.data, entry.data), merged(other.write_only, entry.write_only))
         entries[entry.path] = entry
     return list(entries.values())
@@ -148,7 +158,10 @@ def _entry(item: t.Any) -> Entry:
         raise RaftError("it must be a dictionary with path and data")
     for key in item:
         if key not in KEYS:
-            raise RaftError(f"it has the unknown key {key}{suggestion(str(key), KEYS, 0.7) or '; the fields of the object belong in data'}")
+            raise RaftError(
+                "it has the unknown key "
+                f"{key}{suggestion(str(key), KEYS, 0.7) or '; the fields of the object belong in data'}"
+            )
     path, state = api_path(item.get("path")), item.get("state") or "present"
     if state not in ("present", "absent"):
         raise RaftError(f"the state of {path} must be present or absent")
@@ -158,12 +171,17 @@ def _entry(item: t.Any) -> Entry:
         return Entry(path, present=False)
     data, write_only = (_fields(item, key, path) for key in ("data", "write_only"))
     if secret := _secret_field(path, data):
-        raise RaftError(f"{secret} of {path} is a secret that the server never returns; move it from data to write_only")
+        raise RaftError(
+            f"{secret} of {path} is a secret that the server never returns; move it from data to write_only"
+        )
     if path.startswith(f"{POLICIES}/"):
         data = _policy(path, data)
     if MOUNT.fullmatch(path) and path.endswith("/tune"):
         outer = {name: value for name, value in data.items() if name in ("description", "options", "plugin_version")}
-        path, data = path[: -len("/tune")], {**outer, "config": {name: value for name, value in data.items() if name not in outer}}
+        path, data = (
+            path[: -len("/tune")],
+            {**outer, "config": {name: value for name, value in data.items() if name not in outer}},
+        )
     return Entry(path, data, write_only)
 
 
@@ -172,24 +190,37 @@ def _fields(item: Fields, key: str, path: str) -> Fields:
     if found is not None and not isinstance(found, dict):
         raise RaftError(f"{key} of {path} must be a dictionary of fields")
     if _has_joined_field(found):
-        raise RaftError(f"{key} of {path} has a field whose name includes its value; write NAME: VALUE, with a space after the colon")
+        raise RaftError(
+            f"{key} of {path} has a field whose name includes its value; write NAME: VALUE, with a space after the "
+            "colon"
+        )
     return found or {}
 
 
 def _has_joined_field(fields: t.Any) -> bool:
-    """Return whether a mapping has a key such as `password:one`. YAML reads that as a name without a value, and names are shown."""
+    """Return whether a mapping has a key such as `password:one`.
+
+    YAML reads that as a name without a value, and names are shown.
+    """
     return isinstance(fields, dict) and any(
-        bool(re.search("[:=]", str(name))) if value is None else _has_joined_field(value) for name, value in fields.items()
+        bool(re.search("[:=]", str(name))) if value is None else _has_joined_field(value)
+        for name, value in fields.items()
     )
 
 
 def _secret_field(path: str, data: Fields) -> str:
-    """Return a field of an auth method's object that belongs in write_only. A secrets engine may be KV, which returns every field."""
+    """Return a field of an auth method's object that belongs in write_only.
+
+    A secrets engine may be KV, which returns every field.
+    """
     return next((name for name in SECRET_FIELDS if name in data), "") if path.startswith("auth/") else ""
 
 
 def _policy(path: str, data: Fields) -> Fields:
-    """Return the fields of a policy, with its rules as text in `policy`. Raise RaftError if they are missing or unreadable."""
+    """Return the fields of a policy, with its rules as text in `policy`.
+
+    Raise RaftError if they are missing or unreadable.
+    """
     text = data.get("policy", data.get("rules"))
     if isinstance(text, dict):  # ansible-core before 2.19 converts a JSON string to a dictionary.
         text = json.dumps(text)

@@ -50,12 +50,16 @@ def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
             raise RaftError(f"{entry.path}: {problem}")
         for mount, name in _aliases(entry).items():
             if f"auth/{mount}/" not in table:
-                raise RaftError(f"{entry.path} has an alias in {mount}, which is no auth method; add an entry sys/auth/{mount}")
+                raise RaftError(
+                    f"{entry.path} has an alias in {mount}, which is no auth method; add an entry sys/auth/{mount}"
+                )
             if (first := owners.setdefault((kind_of(entry), mount, name.lower()), entry.path)) != entry.path:
                 raise RaftError(f"{first} and {entry.path} have the same alias in {mount}; remove one")
         for path in (path for field in MEMBERS for path in _member_paths(entry, field)):
             if path.lower() not in earlier and (path.lower() in declared or not _read(client, path)):
-                raise RaftError(f"{entry.path} has the member {path}, which must exist or be declared in an earlier entry")
+                raise RaftError(
+                    f"{entry.path} has the member {path}, which must exist or be declared in an earlier entry"
+                )
         earlier.add(entry.path.lower())
 
 
@@ -66,11 +70,16 @@ def _problem(entry: Entry) -> str:
     if not isinstance(aliases, dict) or not all(isinstance(name, str) and name for name in aliases.values()):
         return "aliases must give one name, as text, for each auth method, such as aliases: {oidc: web-team}"
     members = [field for field in MEMBERS if field in data]
-    hint = next(filter(None, (suggestion(name, NAMED) for name in data if name not in NAMED and not name.endswith("_ids"))), "")
+    hint = next(
+        filter(None, (suggestion(name, NAMED) for name in data if name not in NAMED and not name.endswith("_ids"))), ""
+    )
     cases = (
         (hint, f"it has an unknown field{hint}"),
         (is_group and aliases and not external, "only a group with type: external can have an alias"),
-        (is_group and len(aliases) > 1, "a group can have only one alias; declare one for each, and put them in member_groups of another"),
+        (
+            is_group and len(aliases) > 1,
+            "a group can have only one alias; declare one for each, and put them in member_groups of another",
+        ),
         (members and (external or not is_group), "only an internal group can have declared members"),
         (any(not isinstance(data[field] or [], list) for field in members), "its members must be a list of names"),
         (any(f"member_{MEMBERS[field]}_ids" in data for field in members), "give its members either by name or by ID"),
@@ -98,7 +107,9 @@ def write(client: Client, entry: Entry, table: Table) -> None:
     body = dict(api_fields(entry).body)
     for field, kind in MEMBERS.items():
         if field in entry.data:  # As one text, because servers limit the number of strings in a request.
-            body[f"member_{kind}_ids"] = ",".join(client.get(_kv.quoted(path)).data["id"] for path in _member_paths(entry, field)) or []
+            body[f"member_{kind}_ids"] = (
+                ",".join(client.get(_kv.quoted(path)).data["id"] for path in _member_paths(entry, field)) or []
+            )
     client.put(_kv.quoted(entry.path), body)
     if ALIASES in entry.data:
         _write_aliases(client, entry, table)
@@ -115,8 +126,12 @@ def _write_aliases(client: Client, entry: Entry, table: Table) -> None:
     for mount, name in missing.items():
         accessor = table[f"auth/{mount}/"]["accessor"]
         holder = client.put(f"identity/lookup/{kind}", {"alias_name": name, "alias_mount_accessor": accessor}).data
-        taken = next((f"/id/{alias['id']}" for alias in stored_aliases(holder) if alias["mount_accessor"] == accessor), "")
-        client.put(f"identity/{kind}-alias{taken}", {"name": name, "mount_accessor": accessor, "canonical_id": owner["id"]})
+        taken = next(
+            (f"/id/{alias['id']}" for alias in stored_aliases(holder) if alias["mount_accessor"] == accessor), ""
+        )
+        client.put(
+            f"identity/{kind}-alias{taken}", {"name": name, "mount_accessor": accessor, "canonical_id": owner["id"]}
+        )
 
 
 def _read(client: Client, path: str) -> Fields:
@@ -131,7 +146,9 @@ def _member_paths(entry: Entry, field: str) -> list[str]:
 
 def _aliases(entry: Entry) -> dict[str, str]:
     """Return the declared alias names by the paths of their auth methods, such as `oidc`."""
-    return {str(mount).strip("/").removeprefix("auth/"): name for mount, name in (entry.data.get(ALIASES) or {}).items()}
+    return {
+        str(mount).strip("/").removeprefix("auth/"): name for mount, name in (entry.data.get(ALIASES) or {}).items()
+    }
 
 
 def stored_aliases(owner: Fields) -> list[Fields]:

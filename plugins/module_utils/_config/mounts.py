@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Secrets engines and auth methods. Unlike other objects, they are enabled once and changed through `tune` afterwards."""
+"""Secrets engines and auth methods.
+
+Unlike other objects, they are enabled once and changed through `tune` afterwards.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,8 @@ LOCKOUT = {
     "user_lockout_disable": "lockout_disable",
 }
 NESTED = ("config", "options", "config.user_lockout_config")
-# Servers store any option of a mount, and enforce none of these. Each pattern is followed by the place for such a setting.
+# Servers store any option of a mount, and enforce none of these. Each pattern is followed by the place for such a
+# setting.
 MISPLACED_OPTIONS = (
     (
         r"listing[-_]visibility|audit[-_]non[-_]hmac.*|.*[-_]headers|token[-_]type|force[-_]no[-_]cache",
@@ -39,8 +43,14 @@ MISPLACED_OPTIONS = (
     (r".*lease.?ttl.*|allowed.managed.keys", "config"),
     (r"seal.wrap|local|description", "data itself"),
     (r".*lockout.*", "config.user_lockout_config"),
-    (r"max[-_]versions|(metadata[-_])?cas[-_]required|delete[-_]version[-_]after", "an entry for the path config below the mount"),
-    (r"(.*[-_])?(ttl|period|num_uses|cidrs|policies)(_seconds)?", "its roles, or in config as default_lease_ttl or max_lease_ttl"),
+    (
+        r"max[-_]versions|(metadata[-_])?cas[-_]required|delete[-_]version[-_]after",
+        "an entry for the path config below the mount",
+    ),
+    (
+        r"(.*[-_])?(ttl|period|num_uses|cidrs|policies)(_seconds)?",
+        "its roles, or in config as default_lease_ttl or max_lease_ttl",
+    ),
 )
 
 
@@ -80,11 +90,17 @@ def place_of_option(name: str) -> str:
 
 
 def declared(entry: Entry) -> Fields:
-    """Return the fields of a mount as the server would list them. Raise RaftError for a field that mounts do not have."""
+    """Return the fields of a mount as the server would list them.
+
+    Raise RaftError for a field that mounts do not have.
+    """
     data = dict(entry.body)
     for name, value in data.items():
         if name not in FIELDS:
-            hint = suggestion(name, FIELDS) or "; settings such as default_lease_ttl belong in config, and version belongs in options"
+            hint = (
+                suggestion(name, FIELDS)
+                or "; settings such as default_lease_ttl belong in config, and version belongs in options"
+            )
             raise RaftError(f"{entry.path}: a mount has no field {name}{hint}")
         if name in NESTED and not isinstance(value, dict):
             raise RaftError(f"{entry.path}: {name} must be a dictionary")
@@ -92,11 +108,16 @@ def declared(entry: Entry) -> Fields:
         if name != "version" and (hint := suggestion(str(name).lower(), ["version"])):
             raise RaftError(f"{entry.path}: a mount has no option {name}{hint}")
     if "config" in data:  # A server lists its own default as 0.
-        data["config"] = {name: 0 if name.endswith("_ttl") and value == "system" else value for name, value in data["config"].items()}
+        data["config"] = {
+            name: 0 if name.endswith("_ttl") and value == "system" else value for name, value in data["config"].items()
+        }
     if version := KV_ALIASES.get(str(data.get("type"))):
         data.update(type="kv", options={**data.get("options", {}), "version": version})
     if "options" in data:  # Servers accept only text here.
-        data["options"] = {name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in data["options"].items()}
+        data["options"] = {
+            name: str(value).lower() if isinstance(value, bool) else str(value)
+            for name, value in data["options"].items()
+        }
     return data
 
 
@@ -122,22 +143,27 @@ def check(entry: Entry, table: Table) -> None:
         return
     if change.actual is None:
         if not entry.data.get("type"):
-            raise RaftError(f"{entry.path} is not mounted, and its entry has no type; add one, such as data: {{type: kv-v2}}")
+            raise RaftError(
+                f"{entry.path} is not mounted, and its entry has no type; add one, such as data: {{type: kv-v2}}"
+            )
         return
     downgrade = ["options.version"] if _kv.version(table[prefix_of(entry)]) == 2 else []
     if name := next((name for name in change.fields if name in (*FIXED, *downgrade)), ""):
         raise Refused(
-            f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be changed. Use another "
-            "path, or remove the mount and its data with state: absent first"
+            f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be "
+            "changed. Use another path, or remove the mount and its data with state: absent first"
         )
 
 
 def apply(client: Client, entry: Entry, table: Table) -> None:
     """Enable a mount if it is missing, and tune the settings that differ."""
     data = declared(entry)
-    config = {name: str(value or 0) if name.endswith("_ttl") else value for name, value in data.get("config", {}).items()}
+    config = {
+        name: str(value or 0) if name.endswith("_ttl") else value for name, value in data.get("config", {}).items()
+    }
     if prefix_of(entry) not in table:
-        initial = {name: value for name, value in config.items() if name != "user_lockout_config"}  # Only `tune` accepts it.
+        # Only `tune` accepts it.
+        initial = {name: value for name, value in config.items() if name != "user_lockout_config"}
         client.put(_kv.quoted(entry.path), {**data, "config": initial})
         table = read_table(client)
     due = {name.split(".")[0] for name in compare(entry, table).fields}

@@ -26,7 +26,8 @@ NAMESPACES = "sys/namespaces/"
 class Namespace:
     """The part of a configuration that lies in one namespace, or in the root, with all namespaces below it.
 
-    Call `plan`, and then `write` and `delete` unless in check mode. Changes and warnings have the paths of the whole configuration.
+    Call `plan`, and then `write` and `delete` unless in check mode. Changes and warnings have the paths of the whole
+    configuration.
     """
 
     def __init__(self, client: Client, waiter: Waiter, wanted: Configuration) -> None:
@@ -39,7 +40,9 @@ class Namespace:
     @property
     def warnings(self) -> list[str]:
         """Return the warnings so far."""
-        below = [f"in the namespace {name}: {text}" for name, child in self._children.items() for text in child.warnings]
+        below = [
+            f"in the namespace {name}: {text}" for name, child in self._children.items() for text in child.warnings
+        ]
         return list(dict.fromkeys([*self._warnings, *below]))
 
     @property
@@ -61,7 +64,9 @@ class Namespace:
         for name, part in parts.items():
             if not declared.get(name, True):
                 if any(entry.present for entry in part.entries):
-                    raise RaftError(f"{NAMESPACES}{name} is absent, but other entries are in that namespace; remove them")
+                    raise RaftError(
+                        f"{NAMESPACES}{name} is absent, but other entries are in that namespace; remove them"
+                    )
                 continue
             full = f"{(client.settings.namespace or '').strip('/')}/{name}".lstrip("/")
             child = self._children[name] = Namespace(
@@ -94,7 +99,11 @@ class Namespace:
     def _namespaces(self, client: Client, table: mounts.Table) -> tuple[set[str], dict[str, bool]]:
         """Return the existing namespaces, if a path may be in one, and whether each declared one is present."""
         wanted = self._wanted
-        declared = {entry.path.removeprefix(NAMESPACES): entry.present for entry in wanted.entries if entry.path.startswith(NAMESPACES)}
+        declared = {
+            entry.path.removeprefix(NAMESPACES): entry.present
+            for entry in wanted.entries
+            if entry.path.startswith(NAMESPACES)
+        }
         served = ("sys/", "auth/", *table, *(mounts.prefix_of(entry) for entry in wanted.entries if entry.is_mount))
         existing = set()
         for name in {
@@ -117,12 +126,18 @@ def _split(wanted: Configuration, names: t.Collection[str]) -> tuple[Configurati
         return (rest if first == name else "") if first in names and rest else ("" if name else path)
 
     def part(name: str) -> Configuration:
-        found = [dataclasses.replace(entry, path=path) for entry in wanted.entries if (path := within(name, entry.path))]
-        prune, resend = ([path for given in paths if (path := within(name, given))] for paths in (wanted.prune, wanted.resend))
+        found = [
+            dataclasses.replace(entry, path=path) for entry in wanted.entries if (path := within(name, entry.path))
+        ]
+        prune, resend = (
+            [path for given in paths if (path := within(name, given))] for paths in (wanted.prune, wanted.resend)
+        )
         if name:  # Only now are the mounts and policies among them recognised.
             with _naming(name):
                 found, prune = entries.parse([entry.as_given() for entry in found]), pruning.parse(prune)
-        return dataclasses.replace(wanted, entries=found, prune=prune, resend=[entries.api_path(path) for path in resend])
+        return dataclasses.replace(
+            wanted, entries=found, prune=prune, resend=[entries.api_path(path) for path in resend]
+        )
 
     parts = {name: part(name) for name in sorted(names)}
     return part(""), {name: found for name, found in parts.items() if found.entries or found.prune}
@@ -132,7 +147,9 @@ def _all_new(wanted: Configuration) -> list[Change]:
     """Return the changes in a namespace that does not exist yet. Without its mounts, any object may be a secret."""
     present = sorted((entry for entry in wanted.entries if entry.present), key=lambda entry: not entry.is_mount)
     return [
-        mounts.compare(entry, {}) if entry.is_mount else Change(entry, None, secret=not entry.path.startswith(("sys/", "auth/")))
+        mounts.compare(entry, {})
+        if entry.is_mount
+        else Change(entry, None, secret=not entry.path.startswith(("sys/", "auth/")))
         for entry in present
     ]
 

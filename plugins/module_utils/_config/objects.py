@@ -16,20 +16,29 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, root_ca, values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import SECRET_FIELDS, Entry, Fields, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import (
+    SECRET_FIELDS,
+    Entry,
+    Fields,
+    suggestion,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError, TimedOut
 
 METHOD_NOT_ALLOWED = 405
 NO_SUCH_PATH = re.compile(r"unsupported path|no handler for route")
 # Some engines report a missing object with the status 400 or 500.
-NO_SUCH_OBJECT = re.compile(r"not found|not find|not exist|no such|unable to find|(not|n't)( been| yet)? (configured|set)|no .* configured")
-PARAMETER = re.compile(r"(?m)^ +(\w+) \([^)]*\)+(?::|$)")  # A field in the help of a path, such as `token_ttl (duration (sec))`.
+NO_SUCH_OBJECT = re.compile(
+    r"not found|not find|not exist|no such|unable to find|(not|n't)( been| yet)? (configured|set)|no .* configured"
+)
+# A field in the help of a path, such as `token_ttl (duration (sec))`.
+PARAMETER = re.compile(r"(?m)^ +(\w+) \([^)]*\)+(?::|$)")
 TYPO_SIMILARITY = 0.85
 KV2_SECTIONS = ("config", "data", "metadata")
 HEADERS = "sys/config/auditing/request-headers/"
 # Below a mount, such a path holds settings even if it cannot be read. Any other path that cannot be read is an action.
 SETTINGS = re.compile(r"config(/(?!.*(rotate|generate|reset|reload|tidy)).+)?")
-SENT_TO = "(mount)"  # The only field of settings that cannot be read. It tells a mount from an earlier one at the same path.
+# The only field of settings that cannot be read. It tells a mount from an earlier one at the same path.
+SENT_TO = "(mount)"
 GENERATES = re.compile(r"generate(_\w*key)?")
 CAS_REQUIRED = "check-and-set parameter required"
 
@@ -44,7 +53,9 @@ def request(waiter: Waiter, send: t.Callable[[], Response]) -> Response:
         return _kv.retry(send, waiter.left())
     except ApiError as exc:
         if _kv.is_upgrading(exc):
-            raise TimedOut(f"timed out after {waiter.timeout:g} s waiting for a KV mount to finish its upgrade") from None
+            raise TimedOut(
+                f"timed out after {waiter.timeout:g} s waiting for a KV mount to finish its upgrade"
+            ) from None
         raise
 
 
@@ -70,17 +81,25 @@ def check(entry: Entry, table: mounts.Table) -> None:
     prefix = mounts.containing(table, entry.path)
     if not prefix and entry.present and not entry.path.startswith(("sys/", "auth/token/")):
         raise RaftError(
-            f"no mount that this token can see serves {entry.path}; check its spelling, or add an entry below sys/mounts or sys/auth"
+            f"no mount that this token can see serves {entry.path}; check its spelling, or add an entry below "
+            "sys/mounts or sys/auth"
         )
     if root_ca.mount_of(entry, table):
         root_ca.check(entry, prefix)
     version, rest = _kv.version(table.get(prefix, {})), entry.path[len(prefix) :]
     if version == 2 and rest.split("/")[0] not in KV2_SECTIONS:
-        raise RaftError(f"{prefix} is a KV version 2 mount, so the secret's path is {prefix}data/{rest}, with its keys in data.data")
+        raise RaftError(
+            f"{prefix} is a KV version 2 mount, so the secret's path is {prefix}data/{rest}, with its keys in data.data"
+        )
     if version == 2 and rest.startswith("data/") and entry.present and not isinstance(entry.body.get("data"), dict):
-        raise RaftError(f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: VALUE}}}}")
+        raise RaftError(
+            f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: "
+            "VALUE}}"
+        )
     if not version and (name := next((name for name in SECRET_FIELDS if name in entry.data), "")):
-        raise RaftError(f"{name} of {entry.path} is a secret that the server never returns; move it from data to write_only")
+        raise RaftError(
+            f"{name} of {entry.path} is a secret that the server never returns; move it from data to write_only"
+        )
 
 
 def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
@@ -104,10 +123,13 @@ def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -
     if actual is not None and identity.kind_of(entry):
         return identity.compare(client, entry, actual)
     if is_secret(entry, table):
-        return Change(entry, actual, _secret_differences(entry, actual, table) if actual is not None else (), secret=True)
+        return Change(
+            entry, actual, _secret_differences(entry, actual, table) if actual is not None else (), secret=True
+        )
     if actual is not None and "role_id" in entry.data and "role_id" not in actual and entry.path.startswith("auth/"):
         actual = {**actual, **(read(client, waiter, f"{entry.path}/role-id") or {})}  # AppRole returns it only there.
-    if actual is not None and isinstance(actual.get("connection_details"), dict):  # A database's connection is returned one level deeper.
+    # A database's connection is returned one level deeper.
+    if actual is not None and isinstance(actual.get("connection_details"), dict):
         actual = {**actual["connection_details"], **actual}
     return Change(entry, actual, values.differing(entry.data, actual) if actual is not None else ())
 
@@ -115,7 +137,9 @@ def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -
 def _source(entry: Entry, table: mounts.Table) -> str:
     """Return the path that returns the fields of an entry. The settings of a transit key are returned with the key."""
     prefix = mounts.containing(table, entry.path)
-    of_key = table.get(prefix, {}).get("type") == "transit" and re.fullmatch(r"keys/[^/]+/config", entry.path[len(prefix) :])
+    of_key = table.get(prefix, {}).get("type") == "transit" and re.fullmatch(
+        r"keys/[^/]+/config", entry.path[len(prefix) :]
+    )
     return entry.path.removesuffix("/config") if of_key and entry.present else entry.path
 
 
@@ -131,14 +155,21 @@ def generates_key(entry: Entry, table: mounts.Table) -> bool:
     prefix, body = mounts.containing(table, entry.path), entry.body
     if root_ca.mount_of(entry, table):
         return True
-    if table.get(prefix, {}).get("type") == "ssh" and entry.path == f"{prefix}config/ca" and "generate_signing_key" not in body:
+    if (
+        table.get(prefix, {}).get("type") == "ssh"
+        and entry.path == f"{prefix}config/ca"
+        and "generate_signing_key" not in body
+    ):
         return not body.get("private_key")
     asked = (values.same(name, value, True) for name, value in body.items() if GENERATES.fullmatch(str(name)))
     return not is_secret(entry, table) and any(asked)
 
 
 def reset_fields(before: Change, after: Fields, table: mounts.Table) -> Fields:
-    """Return the earlier values of the undeclared fields that a write has changed. It replaces a whole PKI or SSH role."""
+    """Return the earlier values of the undeclared fields that a write has changed.
+
+    It replaces a whole PKI or SSH role.
+    """
     entry, prefix = before.entry, mounts.containing(table, before.entry.path)
     if table.get(prefix, {}).get("type") not in ("pki", "ssh") or not entry.path.startswith(f"{prefix}roles/"):
         return {}
@@ -152,7 +183,11 @@ def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> li
         return [name for name, value in entry.data.items() if name not in actual or actual[name] != value]
     stored, wanted = actual.get("data") or {}, entry.data.get("data") or {}
     undeclared = "data" in entry.data and set(stored) - set(entry.body["data"])
-    return ["data"] if undeclared or any(key not in stored or stored[key] != value for key, value in wanted.items()) else []
+    return (
+        ["data"]
+        if undeclared or any(key not in stored or stored[key] != value for key, value in wanted.items())
+        else []
+    )
 
 
 def listed_fields(client: Client, path: str) -> list[str]:
@@ -166,8 +201,9 @@ def listed_fields(client: Client, path: str) -> list[str]:
 def check_spelling(client: Client, entry: Entry) -> None:
     """Raise RaftError for a field that the path's help does not list, and that resembles a listed one.
 
-    Servers ignore such a field silently. Other unlisted fields pass, because some paths accept fields that their help leaves out.
-    Auth methods list all their fields, so there a write-only field, which cannot be verified afterwards, must be listed.
+    Servers ignore such a field silently. Other unlisted fields pass, because some paths accept fields that their help
+    leaves out. Auth methods list all their fields, so there a write-only field, which cannot be verified afterwards,
+    must be listed.
     """
     listed = listed_fields(client, entry.path)
     for name in identity.api_fields(entry).body:

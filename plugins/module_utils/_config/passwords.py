@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import re
 
-# One group of each alternative is the password. A template such as {{password}} is none, and neither is the port in an address.
-# Vault returns the spaces of a PostgreSQL connection string as %20.
+# One group of each alternative is the password. A template such as {{password}} is none, and neither is the port in an
+# address. Vault returns the spaces of a PostgreSQL connection string as %20.
 _PASSWORD = re.compile(
     r"://[^/:@\s]+:(?!\{\{|\d+/)(\S+)@"
     r"|(?<![^\s\"])[^\s/:@\"]+:(?!\{\{|//)(\S+)@(?:tcp\(|unix\(|/)"

@@ -37,8 +37,12 @@ def parse(given: t.Iterable[t.Any]) -> list[str]:
     return paths
 
 
-def undeclared(client: Client, waiter: Waiter, directory: str, entries: t.Sequence[Entry], table: mounts.Table) -> list[str]:
-    """Return the paths below `directory` that no entry names, except for built-in objects and those of the playbooks."""
+def undeclared(
+    client: Client, waiter: Waiter, directory: str, entries: t.Sequence[Entry], table: mounts.Table
+) -> list[str]:
+    """Return the paths below `directory` that no entry names, except for built-in objects and those of the
+    playbooks.
+    """
     prefix = mounts.containing(table, directory)
     version = _kv.version(table.get(prefix, {}))
     if version == 2 and not f"{directory}/".startswith(f"{prefix}metadata/"):
@@ -56,14 +60,18 @@ def undeclared(client: Client, waiter: Waiter, directory: str, entries: t.Sequen
     if directory == POLICIES:
         named |= {f"{POLICIES}/{name}" for name in BUILT_IN_POLICIES}
     found = _below(client, waiter, directory)
-    return [path for path in found if spelling(path) not in named and not path.rpartition("/")[2].startswith(OWN_PREFIX)]
+    return [
+        path for path in found if spelling(path) not in named and not path.rpartition("/")[2].startswith(OWN_PREFIX)
+    ]
 
 
 def own_policies(client: Client) -> set[str]:
     """Return the paths of the policies of the client's token. Deleting one could lock the operator out."""
     with contextlib.suppress(Forbidden):
         token = client.get("auth/token/lookup-self").data
-        return {f"{POLICIES}/{name}" for name in (*(token.get("policies") or ()), *(token.get("identity_policies") or ()))}
+        return {
+            f"{POLICIES}/{name}" for name in (*(token.get("policies") or ()), *(token.get("identity_policies") or ()))
+        }
     return set()
 
 

@@ -4,8 +4,8 @@
 
 """The record of what a server has made of declared values that it does not return as written (docs/decisions/0028).
 
-It is a secret in the cluster, so that every controller has it. For each such field it holds a hash of the declared value together with
-the server's. The field is in place for as long as neither has changed.
+It is a secret in the cluster, so that every controller has it. For each such field it holds a hash of the declared
+value together with the server's. The field is in place for as long as neither has changed.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ class Record:
         self._client, self._mount = client, table.get(MOUNT)
         stored: t.Mapping[str, str] = {}
         if self._mount:
-            with contextlib.suppress(Forbidden, NotFound):  # Only a run that needs the record needs a permission for it.
+            # Only a run that needs the record needs a permission for it.
+            with contextlib.suppress(Forbidden, NotFound):
                 stored = client.get(PATH).data
         self._salt = stored.get("salt") or secrets.token_hex()
         self._hashes: dict[str, dict[str, str]] = json.loads(stored.get("hashes") or "{}")  # By path and field.
@@ -43,7 +44,13 @@ class Record:
 
     def _hash(self, change: Change, name: str) -> str:
         wanted = change.entry.data
-        both = [self._salt, change.entry.path, name, wanted.get(name), spelling.stored_forms(name, wanted, change.actual or {})]
+        both = [
+            self._salt,
+            change.entry.path,
+            name,
+            wanted.get(name),
+            spelling.stored_forms(name, wanted, change.actual or {}),
+        ]
         return hashlib.sha256(json.dumps(both, sort_keys=True, default=str).encode()).hexdigest()[:24]
 
     def knows(self, path: str) -> bool:
@@ -61,8 +68,14 @@ class Record:
         if not known or change.actual is None or not change.entry.present:
             return change
         # A field that the server does not return looks equal once the entry empties it.
-        unseen = [name for name in known if name in change.entry.data and name not in change.actual and name not in change.fields]
-        return dataclasses.replace(change, fields=[name for name in (*change.fields, *unseen) if not self.has(change, name)])
+        unseen = [
+            name
+            for name in known
+            if name in change.entry.data and name not in change.actual and name not in change.fields
+        ]
+        return dataclasses.replace(
+            change, fields=[name for name in (*change.fields, *unseen) if not self.has(change, name)]
+        )
 
     def keep(self, change: Change, names: t.Iterable[str]) -> None:
         """Note that an object has just been written, and that these fields of it are in place although they differ."""

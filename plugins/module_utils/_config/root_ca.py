@@ -29,7 +29,9 @@ def check(entry: Entry, mount: str) -> None:
     """Raise RaftError if the entry cannot be applied."""
     x509.require_library()
     if entry.path != mount + PATH:
-        raise RaftError(f"{entry.path} is an action and not an object; declare {mount}{PATH}, which keeps the key in the cluster")
+        raise RaftError(
+            f"{entry.path} is an action and not an object; declare {mount}{PATH}, which keeps the key in the cluster"
+        )
     if not entry.present:
         raise RaftError(f"{entry.path} cannot be absent; to delete a CA, give {mount}issuer/NAME state: absent")
 
@@ -47,5 +49,9 @@ def compare(read: t.Callable[[str, str], Fields | None], entry: Entry, mount: st
             actual = {"issuer_name": about.get("issuer_name") or "", "common_name": x509.common_name(certificate)}
         except ValueError as exc:
             raise RaftError(f"the certificate in {path} cannot be read: {exc}") from None
-        changes.append(Change(entry, actual, [name for name, value in actual.items() if str(entry.data.get(name) or value) != value]))
+        changes.append(
+            Change(
+                entry, actual, [name for name, value in actual.items() if str(entry.data.get(name) or value) != value]
+            )
+        )
     return min(changes, key=lambda change: len(change.fields), default=Change(entry, None))

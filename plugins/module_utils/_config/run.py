@@ -28,14 +28,20 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.client import ConfigClient
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Configuration, Entry, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import (
+    POLICIES,
+    Configuration,
+    Entry,
+    suggestion,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._config.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import OutcomeUnknown, RaftError, Refused
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 SHOWN_CHARACTERS = 200
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
-CASELESS = ("userpass", "approle", "token", "jwt", "oidc", "kubernetes", "identity")  # The mount types whose names ignore case.
+# The mount types whose names ignore case.
+CASELESS = ("userpass", "approle", "token", "jwt", "oidc", "kubernetes", "identity")
 
 
 def destroys_data(entry: Entry) -> bool:
@@ -46,7 +52,8 @@ def destroys_data(entry: Entry) -> bool:
 class Run:
     """One application of a configuration to one namespace, whose mounts are in `table`.
 
-    Call `plan`, and then `write` and `delete` unless in check mode. `done` lists the changes that were made, also after an error.
+    Call `plan`, and then `write` and `delete` unless in check mode. `done` lists the changes that were made, also after
+    an error.
     """
 
     def __init__(self, client: ConfigClient, waiter: Waiter, wanted: Configuration, table: mounts.Table) -> None:
@@ -61,7 +68,8 @@ class Run:
         paths = [entry.path for entry in self._objects if entry.present]
         if unknown := [path for path in self.wanted.resend if path not in paths]:
             raise RaftError(
-                f"{unknown[0]} cannot be sent again, because no entry below a mount has that path{suggestion(unknown[0], paths)}"
+                f"{unknown[0]} cannot be sent again, because no entry below a mount has that "
+                f"path{suggestion(unknown[0], paths)}"
             )
         for entry in self._mounts:
             self.warnings += misplaced.check_mount(entry, self._table)
@@ -75,7 +83,9 @@ class Run:
         self._check_names(future)
         identity.check(self.client, self._objects, future)
         self._check_absent()
-        of_mounts = [change for change in (mounts.compare(entry, self._table) for entry in self._mounts) if change.is_due]
+        of_mounts = [
+            change for change in (mounts.compare(entry, self._table) for entry in self._mounts) if change.is_due
+        ]
         changes = [
             *(change for change in of_mounts if change.entry.present),
             *self._due_objects(future),
@@ -86,14 +96,19 @@ class Run:
         removed = [change.entry.path for change in changes if destroys_data(change.entry)]
         if removed and not self.wanted.allow_unmount:
             raise Refused(
-                f"removing {', '.join(removed)} would delete all data in it; to confirm, set allow_unmount (in the playbooks: "
-                "holdfast_confirm=NAME, with the name of the cluster)"
+                f"removing {', '.join(removed)} would delete all data in it; to confirm, set allow_unmount (in the "
+                "playbooks: holdfast_confirm=NAME, with the name of the cluster)"
             )
         # Creating an object needs `create` on some paths and `update` on others, so only the server can judge that.
         existing = [
-            change.entry for change in changes if change.actual is not None and not (change.entry.is_mount and change.entry.present)
+            change.entry
+            for change in changes
+            if change.actual is not None and not (change.entry.is_mount and change.entry.present)
         ]
-        capabilities.check(self.client, {entry.path: capabilities.UPDATE if entry.present else capabilities.DELETE for entry in existing})
+        capabilities.check(
+            self.client,
+            {entry.path: capabilities.UPDATE if entry.present else capabilities.DELETE for entry in existing},
+        )
         return changes
 
     def write(self, changes: t.Sequence[Change]) -> None:
@@ -137,8 +152,8 @@ class Run:
             if not entry.is_mount:
                 raise
             raise OutcomeUnknown(
-                f"{exc}. The server may still be deleting the data in {entry.path}. Run this again later, and raise wait_timeout "
-                "(in the playbooks: holdfast_wait_timeout) for large mounts",
+                f"{exc}. The server may still be deleting the data in {entry.path}. Run this again later, and raise "
+                "wait_timeout (in the playbooks: holdfast_wait_timeout) for large mounts",
                 **exc.details,
             ) from None
 
@@ -163,15 +178,31 @@ class Run:
         return table
 
     def _check_absent(self) -> None:
-        """Check the absent entries for which no mount was found. Raise RaftError if the token may just be unable to see that mount."""
-        absent = {entry.path: mounts.prefix_of(entry) if entry.is_mount else entry.path for entry in self.entries if not entry.present}
-        unseen = [path for path, below in absent.items() if not (mounts.containing(self._table, below) or below.startswith(BUILT_IN))]
+        """Check the absent entries for which no mount was found.
+
+        Raise RaftError if the token may just be unable to see that mount.
+        """
+        absent = {
+            entry.path: mounts.prefix_of(entry) if entry.is_mount else entry.path
+            for entry in self.entries
+            if not entry.present
+        }
+        unseen = [
+            path
+            for path, below in absent.items()
+            if not (mounts.containing(self._table, below) or below.startswith(BUILT_IN))
+        ]
         if unseen and not mounts.sees_all(self.client):
-            raise RaftError(f"this token cannot tell whether {unseen[0]} exists; give it a policy with read on sys/mounts and sys/auth")
+            raise RaftError(
+                f"this token cannot tell whether {unseen[0]} exists; give it a policy with read on sys/mounts and "
+                "sys/auth"
+            )
         declared: mounts.Table = {mounts.prefix_of(entry): {} for entry in self._mounts}
         for path in unseen:
             if not mounts.containing(declared, absent[path]):
-                self.warnings.append(f"no mount serves {path}, so nothing is deleted there; check its spelling, or remove its entry")
+                self.warnings.append(
+                    f"no mount serves {path}, so nothing is deleted there; check its spelling, or remove its entry"
+                )
 
     def _check_names(self, table: mounts.Table) -> None:
         """Raise RaftError if two entries differ only in case where the server does not distinguish them."""
@@ -180,10 +211,15 @@ class Run:
             prefix = mounts.containing(table, entry.path)
             ignores_case = entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in CASELESS
             if ignores_case and (first := seen.setdefault(prefix + entry.path.lower(), entry.path)) != entry.path:
-                raise RaftError(f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them")
+                raise RaftError(
+                    f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them"
+                )
 
     def _check_spelling(self, changes: t.Sequence[Change], table: mounts.Table) -> None:
-        """Raise RaftError for a misspelt field. Of the objects in one directory that have the same fields, only one is checked."""
+        """Raise RaftError for a misspelt field.
+
+        Of the objects in one directory that have the same fields, only one is checked.
+        """
         written = [self._declared[change.entry.path] for change in changes if change.entry.present]
         entries = [entry for entry in written if not (entry.is_mount or objects.is_secret(entry, table))]
         for entry in {(entry.path.rpartition("/")[0], *entry.body): entry for entry in reversed(entries)}.values():
@@ -201,7 +237,10 @@ class Run:
         return [change for change in self._compare_objects(table) if self._must_write(change, table)]
 
     def _must_write(self, change: Change, table: mounts.Table) -> bool:
-        """Return whether an entry is written or deleted. Raise Refused if that would replace a generated key without consent."""
+        """Return whether an entry is written or deleted.
+
+        Raise Refused if that would replace a generated key without consent.
+        """
         entry, resent = change.entry, self.wanted.resend_all and bool(change.entry.write_only)
         if entry.path in self.wanted.resend:
             return True
@@ -209,7 +248,9 @@ class Run:
             return change.is_due or resent
         advice = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
         if change.fields:
-            raise Refused(f"{entry.path} differs in {', '.join(change.fields)}, and writing it would generate a new key. {advice}")
+            raise Refused(
+                f"{entry.path} differs in {', '.join(change.fields)}, and writing it would generate a new key. {advice}"
+            )
         if resent:
             self.warnings.append(f"{entry.path} is not sent again, because that would generate a new key. {advice}")
         return False
@@ -229,7 +270,10 @@ class Run:
         return self._record.applied(change)
 
     def _compare_objects(self, table: mounts.Table) -> list[Change]:
-        """Compare every object that is not a mount with its entry. Those in mounts that do not exist yet count as missing."""
+        """Compare every object that is not a mount with its entry.
+
+        Those in mounts that do not exist yet count as missing.
+        """
         entries = self._objects
 
         def compare_share(first: int) -> list[Change]:
@@ -249,9 +293,13 @@ class Run:
             if self._is_served(directory, table):
                 paths += pruning.undeclared(self.client, self.waiter, directory, self.entries, table)
             elif mounts.containing(table, directory) in self._table:
-                raise RaftError(f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune")
+                raise RaftError(
+                    f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune"
+                )
         own = pruning.own_policies(self.client) if POLICIES in self.prune else set()
-        self.warnings += [f"{path} is not pruned, because the token of this run has that policy" for path in paths if path in own]
+        self.warnings += [
+            f"{path} is not pruned, because the token of this run has that policy" for path in paths if path in own
+        ]
         return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own]
 
     def _write(self, change: Change) -> None:
@@ -261,11 +309,16 @@ class Run:
         entry = self._declared[change.entry.path]
         if objects.is_secret(entry, self._table):
             return
-        after, listed = self._compare(self.client, entry, self._table), functools.partial(objects.listed_fields, self.client, entry.path)
+        after, listed = (
+            self._compare(self.client, entry, self._table),
+            functools.partial(objects.listed_fields, self.client, entry.path),
+        )
         actual = after.actual or {}
         if reset := objects.reset_fields(change, actual, self._table):
             earlier = ", ".join(f"{name} (was {_shown(value)})" for name, value in sorted(reset.items()))
-            self.warnings.append(f"{entry.path}: the write has reset {earlier}. Declare the fields that you want to keep")
+            self.warnings.append(
+                f"{entry.path}: the write has reset {earlier}. Declare the fields that you want to keep"
+            )
         accepted = [
             name
             for name in after.fields
@@ -277,13 +330,18 @@ class Run:
             accepted += [name for name in after.fields if name in listed()]
         for name in accepted:
             if name in actual and not (
-                after.secret or self._record.has(after, name) or spelling.resembles(after.entry.data[name], actual[name])
+                after.secret
+                or self._record.has(after, name)
+                or spelling.resembles(after.entry.data[name], actual[name])
             ):
                 self.warnings.append(f"{entry.path}: the server has stored {name} as {_shown(actual[name])}")
         self._record.keep(after, accepted)
 
     def _verify(self) -> None:
-        """Read everything again. Raise RaftError if an object still differs, since it would otherwise change on every run."""
+        """Read everything again.
+
+        Raise RaftError if an object still differs, since it would otherwise change on every run.
+        """
         changes = [*(mounts.compare(entry, self._table) for entry in self._mounts), *self._compare_objects(self._table)]
         faults = [fault for change in changes if change.entry.present and change.is_due for fault in mismatches(change)]
         if faults:
@@ -305,7 +363,10 @@ def mismatches(change: Change) -> list[str]:
         elif name in actual:
             found.append(f"{path}: {name} is {_shown(actual[name])} on the server; write it that way")
         else:
-            hint = suggestion(name, actual) or "; check its spelling, or move it to write_only if the server never returns it"
+            hint = (
+                suggestion(name, actual)
+                or "; check its spelling, or move it to write_only if the server never returns it"
+            )
             found.append(f"{path} has no field {name}{hint}")
     return found
 

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The rules that tell a server's own spelling of a written value from a value that it has ignored. This module does no I/O."""
+"""The rules that tell a server's own spelling of a written value from a value that it has ignored.
+
+This module does no I/O.
+"""
 
 from __future__ import annotations
 
@@ -15,14 +18,19 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.entries impo
 
 MASK = re.compile(r"x{5,}|\*{3,}|<redacted>")
 LEFT_TO_THE_SERVER = ("system", "default")
-LIMIT = re.compile(r"cidr|ttl|period|bound|allowed|denied|max_|num_uses|policies")  # A part of the name of a field that restricts.
+# A part of the name of a field that restricts.
+LIMIT = re.compile(r"cidr|ttl|period|bound|allowed|denied|max_|num_uses|policies")
 CREATED_ONCE = re.compile(r".+/keys/[^/]+")  # A write to an existing key changes none of its settings.
 
 
 def _words(value: t.Any) -> set[str]:
     """Return the parts of a value, regardless of their case, order and container."""
     if isinstance(value, dict):
-        return {f"{key}={word}".lower() if word else str(key).lower() for key, item in value.items() for word in _words(item) or [""]}
+        return {
+            f"{key}={word}".lower() if word else str(key).lower()
+            for key, item in value.items()
+            for word in _words(item) or [""]
+        }
     if isinstance(value, list):
         return {word for item in value for word in _words(item)}
     text = "" if value is None else str(value).lower()
@@ -37,13 +45,19 @@ def resembles(wanted: t.Any, actual: t.Any) -> bool:
 
 
 def stored_forms(name: str, wanted: Fields, actual: Fields) -> Fields:
-    """Return the fields in which the server keeps the declared field `name`: that of the same name, or else those with its value."""
+    """Return the fields in which the server keeps the declared field `name`: that of the same name, or else those with
+    its value.
+    """
     if name in actual:
         return {name: actual[name]}
     if isinstance(wanted.get(name), bool) or values.is_empty(wanted.get(name)):
         return {}
     others = {other: value for other, value in actual.items() if other not in wanted}
-    return {other: value for other, value in others.items() if resembles(wanted[name], value) or values.same(name, wanted[name], value)}
+    return {
+        other: value
+        for other, value in others.items()
+        if resembles(wanted[name], value) or values.same(name, wanted[name], value)
+    }
 
 
 def is_accepted(name: str, before: Fields | None, after: Change, listed: t.Callable[[], t.Collection[str]]) -> bool:
@@ -57,7 +71,9 @@ def is_accepted(name: str, before: Fields | None, after: Change, listed: t.Calla
     if name not in actual:
         is_own_name = name.endswith("name") and str(wanted).lower() == path.rpartition("/")[2].lower()
         is_instruction = not LIMIT.search(name)  # A limit that no read shows is not enforced.
-        return is_own_name or (has_acted and before is not None) or ((bool(forms) or is_instruction) and name in listed())
+        return (
+            is_own_name or (has_acted and before is not None) or ((bool(forms) or is_instruction) and name in listed())
+        )
     if isinstance(actual[name], bool):
         return False
     if not isinstance(actual[name], (list, dict)) and (values.is_empty(wanted) or wanted in LEFT_TO_THE_SERVER):

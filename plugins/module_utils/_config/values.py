@@ -4,8 +4,8 @@
 
 """Comparison of declared values with those that a server returns.
 
-Servers change the spelling of what they store: `20m` is read as 1200, and "b, a" as a list. The type of the server's value decides how
-to compare.
+Servers change the spelling of what they store: `20m` is read as 1200, and "b, a" as a list. The type of the server's
+value decides how to compare.
 """
 
 from __future__ import annotations
@@ -27,8 +27,9 @@ RENAMED = {"root_rotation_statements": "root_credentials_rotate_statements", "bo
 def differing(wanted: Fields, actual: Fields) -> list[str]:
     """Return the names of the fields in `wanted` that `actual` lacks, or has with another value.
 
-    Servers leave out some fields that are empty. Such a field counts as equal, unless its name looks like a typing error.
-    They also leave out an older name, such as `policies` for `token_policies`, unless the object was written with it.
+    Servers leave out some fields that are empty. Such a field counts as equal, unless its name looks like a typing
+    error. They also leave out an older name, such as `policies` for `token_policies`, unless the object was written
+    with it.
     """
 
     def matches(name: str, value: t.Any) -> bool:
@@ -87,7 +88,9 @@ def _same_mapping(wanted: Fields, actual: Fields) -> bool:
         return False
     for key in set(wanted) & set(actual):  # Servers do not split text at commas here.
         pair = (wanted[key], actual[key])
-        if any(isinstance(value, list) for value in pair) and any(isinstance(value, str) and "," in value for value in pair):
+        if any(isinstance(value, list) for value in pair) and any(
+            isinstance(value, str) and "," in value for value in pair
+        ):
             return False
     return not differing(wanted, actual) and all(is_empty(actual[key]) for key in set(actual) - set(wanted))
 
@@ -111,9 +114,14 @@ def _same_text(name: str, wanted: t.Any, actual: str) -> bool:
 
 
 def _same_items(name: str, wanted: t.Any, actual: t.Sequence[t.Any]) -> bool:
-    """Compare two lists as sets, because servers sort some fields and remove duplicates. Database statements keep their order."""
+    """Compare two lists as sets, because servers sort some fields and remove duplicates.
+
+    Database statements keep their order.
+    """
     if name.endswith("_statements"):
-        return [_text(item) for item in (wanted if isinstance(wanted, list) else [wanted]) if item] == [*filter(None, map(_text, actual))]
+        return [_text(item) for item in (wanted if isinstance(wanted, list) else [wanted]) if item] == [
+            *filter(None, map(_text, actual))
+        ]
     items = wanted if isinstance(wanted, list) else [wanted] if isinstance(wanted, dict) else _text(wanted).split(",")
     if any(isinstance(item, (dict, list)) for item in actual):
         return len(items) == len(actual) and all(any(same(name, item, other) for other in actual) for item in items)

@@ -19,7 +19,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import KIN
 MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this size.
 SPARE_DESCRIPTORS = 8
 ENOUGH_DESCRIPTORS = 65536
-NO_QUORUM = "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+NO_QUORUM = (
+    "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+)
 REBUILD = 'follow "Rebuild a lost cluster" in docs/backup-and-restore.md'
 
 
@@ -27,8 +29,15 @@ def not_initialized(evidence: Evidence) -> t.Iterator[Fault]:
     """Find a cluster whose servers all run without data."""
     if all(node.reachable and not node.initialized for node in evidence.nodes):
         if evidence.controller.has_keys:
-            cause = "no server is initialised, although this controller has the cluster's keys: the servers have lost their data"
-            yield Fault("", cause, f"Bring their data directories back. Recover from a snapshot only if they are lost: {REBUILD}")
+            cause = (
+                "no server is initialised, although this controller has the cluster's keys: the servers have lost "
+                "their data"
+            )
+            yield Fault(
+                "",
+                cause,
+                f"Bring their data directories back. Recover from a snapshot only if they are lost: {REBUILD}",
+            )
         elif evidence.managed:
             yield Fault("", "no server is initialised", "Build the cluster", [playbook("build")])
         else:
@@ -50,12 +59,15 @@ def missing_files(evidence: Evidence) -> t.Iterator[Fault]:
 
 def disk_full(evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a server that has no space for its data."""
-    free = min((number for number in (server.probe.free_bytes, server.report.free_bytes) if number is not None), default=None)
+    free = min(
+        (number for number in (server.probe.free_bytes, server.report.free_bytes) if number is not None), default=None
+    )
     if free is None or free >= MIN_FREE_BYTES:
         return None
     return Fault(
         server.name,
-        f"the disk of {server.label} is full: {int(free) >> 20} MiB are free for {server.report.data_dir or 'its data'}",
+        f"the disk of {server.label} is full: {int(free) >> 20} MiB are free for "
+        f"{server.report.data_dir or 'its data'}",
         "Free some space on that disk, or enlarge it. Do not delete anything in the data directory's raft folder",
         remedies.start(evidence, server) if server.stopped else [],
     )
@@ -63,7 +75,9 @@ def disk_full(evidence: Evidence, server: ServerFacts) -> Fault | None:
 
 def out_of_memory(evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a server that is stopped or sealed because the kernel killed it."""
-    if not (server.stopped or (server.node.reachable and server.node.sealed)) or not server.report.logged("oom-kill", "oom killer"):
+    if not (server.stopped or (server.node.reachable and server.node.sealed)) or not server.report.logged(
+        "oom-kill", "oom killer"
+    ):
         return None
     return Fault(
         server.name,
@@ -79,11 +93,13 @@ def out_of_descriptors(_evidence: Evidence, server: ServerFacts) -> Fault | None
     if not report.open_files_limit or report.open_files < report.open_files_limit - SPARE_DESCRIPTORS:
         return None
     limit = max(ENOUGH_DESCRIPTORS, 2 * report.open_files_limit)
-    if report.open_files_hard_limit >= 2 * report.open_files_limit:  # In a container, even root may not exceed the hard limit.
+    # In a container, even root may not exceed the hard limit.
+    if report.open_files_hard_limit >= 2 * report.open_files_limit:
         limit = min(limit, report.open_files_hard_limit)
     return Fault(
         server.name,
-        f"{server.label} has run out of file descriptors: {report.open_files} are open, and its limit is {report.open_files_limit}",
+        f"{server.label} has run out of file descriptors: {report.open_files} are open, and its limit is "
+        f"{report.open_files_limit}",
         f"Raise the limit of the running process. To keep it, set LimitNOFILE={limit} in a drop-in of its unit",
         [on_host(server.name, f"prlimit --pid {report.pid} --nofile={limit}")],
     )
@@ -95,16 +111,29 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Fault | Non
     if not server.node.untrusted:
         return None
     if expiry is not None and expiry <= evidence.observed.time:
-        cause = f"the certificate of {server.label} expired on {time.strftime('%Y-%m-%d', time.gmtime(expiry))} ({error})"
+        cause = (
+            f"the certificate of {server.label} expired on {time.strftime('%Y-%m-%d', time.gmtime(expiry))} ({error})"
+        )
         return Fault(server.name, cause, *remedies.renew_certificate(evidence, server))
-    if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):  # These come from the server.
-        remedy = "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and BAO_CLIENT_KEY"
+    # These come from the server.
+    if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):
+        remedy = (
+            "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and "
+            "BAO_CLIENT_KEY"
+        )
         return Fault(server.name, f"{server.label} demands a client certificate ({error})", remedy)
     if "mismatch" in error.lower() or "doesn't match" in error:
         names = ", ".join(server.probe.certificate_names) or "another name"
-        remedy = f"Set holdfast_tls_server_name to that name, or holdfast_node_api_addr of {server.name} to an address with that name"
+        remedy = (
+            f"Set holdfast_tls_server_name to that name, or holdfast_node_api_addr of {server.name} to an address with "
+            "that name"
+        )
         return Fault(server.name, f"the certificate of {server.label} is for {names} ({error})", remedy)
-    return Fault(server.name, error, "Set holdfast_ca_cert to the CA that issued this server's certificate, or replace the certificate")
+    return Fault(
+        server.name,
+        error,
+        "Set holdfast_ca_cert to the CA that issued this server's certificate, or replace the certificate",
+    )
 
 
 def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
@@ -113,16 +142,25 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
     lost = [s for s in evidence.voters if s in unreached or s.empty or s.node.removed or evidence.is_foreign(s)]
     if evidence.observed.leader or len(evidence.voters) - len(lost) >= evidence.quorum:
         return
-    # An empty server may be one that has yet to join. That shows only once the others run, because they may then elect a leader.
-    waking = any((s.stopped or (s.node.reachable and s.node.sealed)) and not s.empty and not s.node.removed for s in evidence.servers)
+    # An empty server may be one that has yet to join. That shows only once the others run, because they may then elect
+    # a leader.
+    waking = any(
+        (s.stopped or (s.node.reachable and s.node.sealed)) and not s.empty and not s.node.removed
+        for s in evidence.servers
+    )
     if waking and sum(server not in unreached for server in evidence.voters) >= evidence.quorum:
         return
     if len(unreached) == len(evidence.servers):
         cause = f"no server can be reached from this controller ({unreached[0].node.error})"
         yield Fault("", cause, "Check the addresses in the inventory and the network, and start the hosts")
         return
-    states = ", ".join(f"{s.name} {'cannot be reached' if s in unreached else 'has no data of this cluster'}" for s in lost)
-    cause = f"the cluster has lost its quorum: it needs {evidence.quorum} of its {len(evidence.voters)} voters, and {states}"
+    states = ", ".join(
+        f"{s.name} {'cannot be reached' if s in unreached else 'has no data of this cluster'}" for s in lost
+    )
+    cause = (
+        f"the cluster has lost its quorum: it needs {evidence.quorum} of its {len(evidence.voters)} voters, and "
+        f"{states}"
+    )
     if all(server in unreached or server.empty for server in evidence.servers):
         yield Fault("", cause, f"Start the hosts that have data. If none is left, {REBUILD}")
         return
@@ -130,41 +168,54 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
     yield Fault(
         "",
         cause,
-        f"{'Start those hosts if you can. Otherwise continue' if unreached else 'Continue'} from a surviving server (docs/quorum-loss.md)",
+        f"{'Start those hosts if you can. Otherwise continue' if unreached else 'Continue'} from a surviving server "
+        "(docs/quorum-loss.md)",
         remedies.recover_quorum(evidence, "they are lost for good", **removed),
     )
 
 
 def _quoted(servers: t.Iterable[ServerFacts]) -> str:
     """Return a sentence with the first error in the logs of these servers, to follow a cause, or ""."""
-    return next((f". The log of {server.name} says: {error}" for server in servers for error in server.report.errors), "")
+    return next(
+        (f". The log of {server.name} says: {error}" for server in servers for error in server.report.errors), ""
+    )
 
 
 def no_active_server(evidence: Evidence) -> t.Iterator[Fault]:
     """Find a cluster that elects a leader, which then cannot become active. Only OpenBao and Vault know this state."""
-    failing = [server for server in evidence.servers if server.unsealed and any(SETUP_FAILED in error for error in server.report.errors)]
+    failing = [
+        server
+        for server in evidence.servers
+        if server.unsealed and any(SETUP_FAILED in error for error in server.report.errors)
+    ]
     if failing and not evidence.observed.leader:
-        restarts = [command for server in evidence.servers if server.unsealed for command in remedies.restart(evidence, server)]
+        restarts = [
+            command for server in evidence.servers if server.unsealed for command in remedies.restart(evidence, server)
+        ]
         yield Fault(
             "",
             f"no server is active, because each one fails after it has been elected{_quoted(failing)}",
-            f"Correct that cause, which is probably the last change of {'the inventory' if evidence.managed else 'their configuration'}, "
-            "and restart the servers",
+            "Correct that cause, which is probably the last change of "
+            f"{'the inventory' if evidence.managed else 'their configuration'}, and restart the servers",
             only_if("the cause is corrected", restarts),
         )
 
 
 def no_leader(evidence: Evidence) -> t.Iterator[Fault]:
-    """Find a cluster in which enough servers run and still none is elected. Otherwise the other servers' faults are the cause."""
+    """Find a cluster in which enough servers run and still none is elected.
+
+    Otherwise the other servers' faults are the cause.
+    """
     running = [server for server in evidence.voters if server.unsealed and not evidence.is_foreign(server)]
     if evidence.observed.leader or len(running) < evidence.quorum:
         return
     recovery = remedies.recover_quorum(evidence, "the addresses have changed", recover_despite_quorum="true")
     yield Fault(
         "",
-        f"the cluster has no leader that is active, although {', '.join(server.name for server in running)} are unsealed{_quoted(running)}",
-        "An election takes up to 30 seconds. If it does not end, too few voters reach each other: start any others, and open the cluster "
-        "port. If their addresses have changed, recover the quorum (docs/quorum-loss.md)",
+        f"the cluster has no leader that is active, although {', '.join(server.name for server in running)} are "
+        f"unsealed{_quoted(running)}",
+        "An election takes up to 30 seconds. If it does not end, too few voters reach each other: start any others, "
+        "and open the cluster port. If their addresses have changed, recover the quorum (docs/quorum-loss.md)",
         recovery if len(running) == len(evidence.voters) else [],
     )
 
@@ -174,7 +225,9 @@ def audit_blocked(evidence: Evidence) -> t.Iterator[Fault]:
     leader = next((s for s in evidence.servers if s.node.is_leader and not evidence.is_foreign(s)), None)
     if leader and evidence.observed.membership_status == 500:
         line = leader.report.logged("audit")
-        evidence_text = f"it cannot write its audit log ({line[:MAX_QUOTE]})" if line else "it probably cannot write its audit log"
+        evidence_text = (
+            f"it cannot write its audit log ({line[:MAX_QUOTE]})" if line else "it probably cannot write its audit log"
+        )
         yield Fault(
             leader.name,
             f"the leader, {leader.label}, rejects requests with status 500: {evidence_text}",
@@ -207,20 +260,31 @@ def stopped(evidence: Evidence, server: ServerFacts) -> Fault | None:
     remedy = "Start it" if evidence.observed.leader else f"Start it. {NO_QUORUM}"
     return Fault(
         server.name,
-        f"{server.label} is stopped ({server.node.error}){f'. The last error in its log: {line[:MAX_QUOTE]}' if line else ''}",
+        f"{server.label} is stopped "
+        f"({server.node.error}){f'. The last error in its log: {line[:MAX_QUOTE]}' if line else ''}",
         remedy,
         remedies.start(evidence, server),
     )
 
 
 def unreachable(evidence: Evidence, server: ServerFacts) -> Fault | None:
-    """Find a host that cannot be reached. If the leader still hears from it, the fault is between the controller and the host."""
+    """Find a host that cannot be reached.
+
+    If the leader still hears from it, the fault is between the controller and the host.
+    """
     if server.node.reachable or server.probe.port != "silent":
         return None
     cause = f"{server.label} cannot be reached ({server.node.error})"
     if server.member and server.member.healthy:
-        return Fault(server.name, cause, "The leader heard from it a moment ago. Check its address and the network from this controller")
-    remedy = "Start its host, or repair the network. If it is lost for good, remove it from the cluster and then from the inventory"
+        return Fault(
+            server.name,
+            cause,
+            "The leader heard from it a moment ago. Check its address and the network from this controller",
+        )
+    remedy = (
+        "Start its host, or repair the network. If it is lost for good, remove it from the cluster and then from the "
+        "inventory"
+    )
     removal = playbook("shrink", f"only if {server.name} is lost for good", remove=server.name)
     return Fault(server.name, cause, remedy, [removal] if evidence.observed.view else [])
 
@@ -231,7 +295,10 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Fault | None:
         return None
     error, timed_out, _effect = server.node.error.partition("; the request may")  # Reading a status has no effect.
     if not timed_out:
-        remedy = "Check the scheme and the port in holdfast_node_api_addr, any client certificate, and any proxy or load balancer"
+        remedy = (
+            "Check the scheme and the port in holdfast_node_api_addr, any client certificate, and any proxy or load "
+            "balancer"
+        )
         return Fault(server.name, f"{server.label} does not report its status ({error})", remedy)
     remedy = f"If it is only slow, set BAO_CLIENT_TIMEOUT. If it hangs, restart it. {remedies.show_log(server)}"
     hangs = server.member is not None and server.member.healthy is False  # The leader does not hear from it either.
@@ -249,7 +316,8 @@ def sealed(evidence: Evidence, server: ServerFacts) -> Fault | None:
     reason = node.seal_warning or server.report.logged("failed to unseal", "seal does not work")[:MAX_QUOTE]
     return Fault(
         server.name,
-        f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed it{f' ({reason})' if reason else ''}",
+        f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed "
+        f"it{f' ({reason})' if reason else ''}",
         "Make sure that the seal's key and credentials work, and restart the server. Restart only one server at a time",
         remedies.restart(evidence, server),
     )

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The facts that a diagnosis is based on: what the inventory expects, and what the servers and their hosts report. No I/O."""
+"""The facts that a diagnosis is based on: what the inventory expects, and what the servers and their hosts report.
+
+No I/O.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,8 @@ class Probe:
     """The results of the extra checks of one API address. A value is None if it is unknown.
 
     - `port`: `refused` means that the host is up and nothing listens. `silent` means that the host was not reached.
-    - `certificate_expiry`, `certificate_names`: of the certificate that the listener presents. The expiry is a Unix time.
+    - `certificate_expiry`, `certificate_names`: of the certificate that the listener presents. The expiry is a Unix
+      time.
     - `certificate_lifetime`: the seconds for which that certificate was issued.
     - `free_bytes`: the free space for data, from the server's metrics.
     - `behind`: the server responds, and has not applied the leader's latest log entry.
@@ -60,10 +64,11 @@ class Observation:
     - `leader`: the API address of a leader that was confirmed, or "".
     - `view`: the membership, or None with the reason in `membership_error` and the HTTP status in `membership_status`.
     - `probes`: by API address, including advertised addresses that differ from the given ones.
-    - `leader_age`: seconds since the leader was elected. `lost_elections`: how often it has lost leadership since it started.
+    - `leader_age`: seconds since the leader was elected. `lost_elections`: how often it has lost leadership since it
+      started.
     - `token_ttl`: seconds until this run's token expires, unless it is periodic or never expires.
-    - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it is None, and
-      `snapshots_error` has the reason for a failure.
+    - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it
+      is None, and `snapshots_error` has the reason for a failure.
     - `validities`: of the CAs and CRLs in the PKI mounts.
     """
 
@@ -86,10 +91,14 @@ class Observation:
     @classmethod
     def from_dict(cls, data: t.Mapping[str, t.Any]) -> Observation:
         """Rebuild an observation from the result of `dataclasses.asdict`."""
-        view = data["view"] and ClusterView(**{**data["view"], "servers": tuple(Server(**row) for row in data["view"]["servers"])})
+        view = data["view"] and ClusterView(
+            **{**data["view"], "servers": tuple(Server(**row) for row in data["view"]["servers"])}
+        )
         probes = {url: Probe(**probe) for url, probe in data["probes"].items()}
         data = {**data, "validities": tuple(Validity(**row) for row in data["validities"])}
-        return cls(**{**data, "view": view, "probes": probes, "snapshots": data["snapshots"] and Record(**data["snapshots"])})
+        return cls(
+            **{**data, "view": view, "probes": probes, "snapshots": data["snapshots"] and Record(**data["snapshots"])}
+        )
 
 
 @dataclasses.dataclass(frozen=True)
@@ -110,8 +119,13 @@ class HostReport:
     commands: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def logged(self, *phrases: str, last: int = 0) -> str:
-        """Return the last log line that contains one of the lower-case phrases, or "". `last` limits the search to that many lines."""
-        return next((line for line in reversed(self.log[-last:]) if any(phrase in line.lower() for phrase in phrases)), "")
+        """Return the last log line that contains one of the lower-case phrases, or "".
+
+        `last` limits the search to that many lines.
+        """
+        return next(
+            (line for line in reversed(self.log[-last:]) if any(phrase in line.lower() for phrase in phrases)), ""
+        )
 
 
 @dataclasses.dataclass(frozen=True)
@@ -162,7 +176,10 @@ class Controller:
 
 @dataclasses.dataclass(frozen=True)
 class ServerFacts:
-    """Everything that is known about one server. `member` is None if no member matches it, or if the membership is unknown."""
+    """Everything that is known about one server.
+
+    `member` is None if no member matches it, or if the membership is unknown.
+    """
 
     expected: Expected
     node: Node
@@ -197,7 +214,9 @@ class ServerFacts:
     @property
     def sealed_voter(self) -> bool:
         """Return whether the server is sealed and still takes part in Raft, as only holdfast does."""
-        return self.node.product == HOLDFAST.name and self.node.initialized and self.node.sealed and not self.node.removed
+        return (
+            self.node.product == HOLDFAST.name and self.node.initialized and self.node.sealed and not self.node.removed
+        )
 
     @property
     def empty(self) -> bool:
@@ -229,7 +248,11 @@ class Evidence:
 
     def _facts(self, expected: Expected, node: Node) -> ServerFacts:
         view, probe = self.observed.view, self.observed.probes.get(node.url, Probe())
-        member = view.meant(expected.report.node_id or expected.node_id, expected.url, expected.cluster_addr) if view else None
+        member = (
+            view.meant(expected.report.node_id or expected.node_id, expected.url, expected.cluster_addr)
+            if view
+            else None
+        )
         word = KINDS.get(self.product, HOLDFAST).word
         # Without an inventory, OpenBao and Vault are assumed to come from their own packages.
         assumed = word if not self.has_inventory and word != HOLDFAST.word else ""
@@ -251,14 +274,21 @@ class Evidence:
     def unmatched(self) -> list[Server]:
         """Return the members that match none of the servers."""
         matched = {server.member.node_id for server in self.servers if server.member}
-        return [member for member in self.observed.view.servers if member.node_id not in matched] if self.observed.view else []
+        return (
+            [member for member in self.observed.view.servers if member.node_id not in matched]
+            if self.observed.view
+            else []
+        )
 
     def is_foreign(self, server: ServerFacts) -> bool:
         """Return whether a server belongs to another cluster than the one that was examined."""
         return server.node.cluster_id not in ("", self.observed.cluster_id) and bool(self.observed.cluster_id)
 
     def is_no_member(self, server: ServerFacts) -> bool:
-        """Return whether a server is certainly no member. An unmatched member could be this server under another name."""
+        """Return whether a server is certainly no member.
+
+        An unmatched member could be this server under another name.
+        """
         return self.observed.view is not None and server.member is None and not self.unmatched
 
     @property

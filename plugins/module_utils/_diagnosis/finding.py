@@ -69,7 +69,10 @@ class Fault(t.NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """A fault with the name and the severity of its rule. A problem fails the playbook status, and a warning does not."""
+    """A fault with the name and the severity of its rule.
+
+    A problem fails the playbook status, and a warning does not.
+    """
 
     rule: str
     severity: Severity
@@ -90,7 +93,9 @@ class Shell:
     """
 
     playbook: t.Callable[[str], str] = "ansible-playbook -i INVENTORY holdfast.raft.{}".format
-    module_options: t.Callable[[str, t.Mapping[str, t.Any]], t.Mapping[str, t.Any]] = lambda _module, arguments: arguments
+    module_options: t.Callable[[str, t.Mapping[str, t.Any]], t.Mapping[str, t.Any]] = lambda _module, arguments: (
+        arguments
+    )
     ansible: str = "ansible"
 
     def line(self, command: Command) -> str:
@@ -104,6 +109,9 @@ class Shell:
         return f"{text}   # {command.note}" if command.note else text
 
     def lines(self, findings: t.Iterable[Finding]) -> list[str]:
-        """Return the commands of all findings. A command that several of them need runs once, as late as any of them needs it."""
+        """Return the commands of all findings.
+
+        A command that several of them need runs once, as late as any of them needs it.
+        """
         lines = [self.line(command) for finding in findings for command in finding.commands]
         return list(dict.fromkeys(reversed(lines)))[::-1]

@@ -17,7 +17,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import probes
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, Expected, Observation, Probe
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
+    Evidence,
+    Expected,
+    Observation,
+    Probe,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Unreachable
@@ -26,14 +31,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership imp
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 UNKNOWN = (
-    "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one (token_file; for "
-    "playbooks holdfast_token_file or BAO_TOKEN)"
+    "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one "
+    "(token_file; for playbooks holdfast_token_file or BAO_TOKEN)"
 )
 AUTOPILOT_TIMEOUT_S = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
 
 
 def member_rows(view: ClusterView, nodes: list[Node]) -> list[dict[str, object]]:
-    """Return one row per member. The applied index comes from the member itself, or from autopilot if it is unreachable."""
+    """Return one row per member.
+
+    The applied index comes from the member itself, or from autopilot if it is unreachable.
+    """
     own = {node.url: node.applied_index for node in nodes if node.reachable}
     rows = []
     for server in view.servers:
@@ -77,9 +85,11 @@ def lines(rows: list[dict[str, object]]) -> list[str]:
 
 
 def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
-    """Return a client that can serve cluster requests, the leader's address, and the error from contacting the leader, if any.
+    """Return a client that can serve cluster requests, the leader's address, and the error from contacting the leader,
+    if any.
 
-    The client is for the leader or, failing that, for a standby that forwards to it. Raises Unreachable if there is neither.
+    The client is for the leader or, failing that, for a standby that forwards to it. Raises Unreachable if there is
+    neither.
     """
     try:
         leader = cluster.leader()
@@ -92,12 +102,18 @@ def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
 
 
 def read(
-    urls: t.Sequence[str], settings: Settings, hint: str = "", probe: bool = True, read_metrics: bool = False, timeout: float = 0
+    urls: t.Sequence[str],
+    settings: Settings,
+    hint: str = "",
+    probe: bool = True,
+    read_metrics: bool = False,
+    timeout: float = 0,
 ) -> dict[str, t.Any]:
     """Return the status of each address, the membership and the findings.
 
     - `hint`: is added to the error if the membership cannot be read.
-    - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include metrics, snapshots and CAs.
+    - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include metrics, snapshots
+      and CAs.
     - `timeout`: seconds to wait for a server's status, if that is shorter than the timeout of `settings`.
     """
     urls = [url.rstrip("/") for url in urls]
@@ -108,7 +124,8 @@ def read(
         nodes = read_nodes(urls, short)
     ports = {node.url: listeners[node.url].result() if listeners else probes.from_status(node) for node in nodes}
     if short.timeout < settings.timeout and all(ports[node.url].port == "open" and node.silent for node in nodes):
-        return read(urls, settings, hint, probe, read_metrics)  # No host is dead, so the network or this machine may just be slow.
+        # No host is dead, so the network or this machine may just be slow.
+        return read(urls, settings, hint, probe, read_metrics)
     cluster_id = examined_cluster(nodes, settings)
     cluster = _cluster(nodes, cluster_id, settings)
     observed, result = _read_membership(Observation(time.time(), cluster_id, probes=ports), cluster, nodes, short, hint)
@@ -139,7 +156,10 @@ def read(
 
 
 def examined_cluster(nodes: t.Sequence[Node], settings: Settings) -> str:
-    """Return the ID of the cluster to report on. Of several, that is the one that knows the token, or else the one with most servers."""
+    """Return the ID of the cluster to report on.
+
+    Of several, that is the one that knows the token, or else the one with most servers.
+    """
     found = [node.cluster_id for node in nodes if node.cluster_id]
     if len(set(found)) > 1 and settings.token:
         leaders = (node for node in nodes if node.is_leader and not settings.refuses(node.url))
@@ -158,7 +178,10 @@ def _cluster(nodes: t.Sequence[Node], cluster_id: str, settings: Settings) -> Cl
 def _read_membership(
     observed: Observation, cluster: Cluster, nodes: list[Node], short: Settings, hint: str
 ) -> tuple[Observation, dict[str, t.Any]]:
-    """Add the leader and the membership, or the reason why they are unknown. Also return the result's entries that come with them."""
+    """Add the leader and the membership, or the reason why they are unknown.
+
+    Also return the result's entries that come with them.
+    """
     result: dict[str, t.Any] = {"leader": "", "autopilot": {}, "token_known": True}
     try:
         client, result["leader"], unconfirmed = serving(cluster, [node for node in nodes if node.url in cluster.urls])
@@ -166,8 +189,11 @@ def _read_membership(
         return dataclasses.replace(observed, membership_error=f"{exc}{hint}"), result
     if not unconfirmed:
         observed = dataclasses.replace(observed, leader=result["leader"])
-    elif observed.probes.get(result["leader"], Probe()).port != "open" and 2 * sum(not node.sealed for node in nodes) <= len(nodes):
-        return dataclasses.replace(observed, membership_error=unconfirmed), result  # The standby still names its dead leader.
+    elif observed.probes.get(result["leader"], Probe()).port != "open" and 2 * sum(
+        not node.sealed for node in nodes
+    ) <= len(nodes):
+        # The standby still names its dead leader.
+        return dataclasses.replace(observed, membership_error=unconfirmed), result
     elif any(node.url == result["leader"] and node.reachable for node in nodes):
         # It leads in Raft, but is not active. A standby of OpenBao would still serve reads, and so hide the outage.
         return dataclasses.replace(observed, membership_error=unconfirmed), {**result, "leader": ""}
@@ -182,13 +208,16 @@ def _read_membership(
             error = f"{exc}{hint}{'' if result['token_known'] or not cluster.settings.token else UNKNOWN}"
             observed = dataclasses.replace(observed, leader=result["leader"])
         return dataclasses.replace(observed, membership_error=error, membership_status=status), result
-    if unconfirmed and not view.unlisted and not any(server.api_address for server in view.servers):  # Only an active server has them.
+    # Only an active server has them.
+    if unconfirmed and not view.unlisted and not any(server.api_address for server in view.servers):
         return dataclasses.replace(observed, membership_error=unconfirmed), {**result, "leader": ""}
     api_token.renew(client)
     with contextlib.suppress(RaftError):
         result["autopilot"] = dict(client.get(f"{RAFT}/autopilot/configuration").data)
     denied = [
-        f"{what}: {error}" for what, error in (("autopilot's view", view.unread), ("the members' API addresses", view.unlisted)) if error
+        f"{what}: {error}"
+        for what, error in (("autopilot's view", view.unread), ("the members' API addresses", view.unlisted))
+        if error
     ]
     return dataclasses.replace(
         observed, leader=result["leader"], view=view, token_ttl=api_token.time_left(client), not_checked=denied

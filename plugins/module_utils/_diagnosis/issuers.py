@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Reading of the lifetimes of the CAs and CRLs in a cluster's PKI mounts. Only the list of mounts needs a permission."""
+"""Reading of the lifetimes of the CAs and CRLs in a cluster's PKI mounts.
+
+Only the list of mounts needs a permission.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,11 @@ def examine(observed: Observation, leader: Client) -> Observation:
     found: list[Validity] = []
     unread: list[str] = []
     try:
-        mounts = sorted(path for path, mount in leader.get("sys/mounts").data.items() if path.endswith("/") and mount.get("type") == "pki")
+        mounts = sorted(
+            path
+            for path, mount in leader.get("sys/mounts").data.items()
+            if path.endswith("/") and mount.get("type") == "pki"
+        )
     except RaftError as exc:
         mounts, unread = [], [f"the CAs and CRLs of PKI mounts: {NO_MOUNTS if isinstance(exc, Forbidden) else exc}"]
     for mount in mounts:
@@ -47,7 +54,9 @@ def _of_mount(leader: Client, mount: str, unread: list[str]) -> t.Iterator[Valid
         path, name = _kv.quoted(f"{mount}issuer/{reference}"), about.get("issuer_name") or reference
         try:
             certificate = x509.load_all(leader.get(f"{path}/json").data["certificate"].encode())[0]
-            yield Validity("ca", mount, name, x509.not_before(certificate).timestamp(), x509.not_after(certificate).timestamp())
+            yield Validity(
+                "ca", mount, name, x509.not_before(certificate).timestamp(), x509.not_after(certificate).timestamp()
+            )
             if about.get("key_id") != "" and (crl := leader.get(f"{path}/crl", ok=(200, 204)).data.get("crl")):
                 start, end = x509.crl_period(crl.encode())
                 yield Validity("crl", mount, name, start.timestamp(), end.timestamp())

@@ -11,7 +11,13 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, Fault, module, only_if, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import (
+    Command,
+    Fault,
+    module,
+    only_if,
+    playbook,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
 SAFE_VOTERS = 3  # the fewest voters that survive a failure
@@ -30,20 +36,26 @@ def other_cluster(evidence: Evidence, server: ServerFacts) -> Fault | None:
         return None
     return Fault(
         server.name,
-        f"{server.label} belongs to another cluster: its cluster ID is {server.node.cluster_id}, not {evidence.observed.cluster_id}",
-        "If it is in the inventory by mistake, take it out. Otherwise move its data aside, and let it join this cluster",
+        f"{server.label} belongs to another cluster: its cluster ID is {server.node.cluster_id}, not "
+        f"{evidence.observed.cluster_id}",
+        "If it is in the inventory by mistake, take it out. Otherwise move its data aside, and let it join this "
+        "cluster",
         only_if(BELONGS, _rejoin(evidence, server)),
     )
 
 
 def removed(evidence: Evidence, server: ServerFacts) -> Fault | None:
-    """Find a server that still runs after its removal. OpenBao does not notice the removal, and keeps serving old data."""
+    """Find a server that still runs after its removal.
+
+    OpenBao does not notice the removal, and keeps serving old data.
+    """
     if not (server.node.removed or (server.unsealed and not server.node.outside and evidence.is_no_member(server))):
         return None
     return Fault(
         server.name,
         f"{server.label} has been removed from its cluster, and is still running",
-        "If it should be gone, stop it and take it out of the inventory. Otherwise move its data aside, and let it join again",
+        "If it should be gone, stop it and take it out of the inventory. Otherwise move its data aside, and let it "
+        "join again",
         only_if(BELONGS, _rejoin(evidence, server)),
     )
 
@@ -53,7 +65,12 @@ def empty_member(evidence: Evidence, server: ServerFacts) -> Fault | None:
     if not server.empty or server.member is None:
         return None
     remedy = "Remove the old member, and let the server join again"
-    return Fault(server.name, f"{server.label} is a member, but it has no data: it is not initialised", remedy, _rejoin(evidence, server))
+    return Fault(
+        server.name,
+        f"{server.label} is a member, but it has no data: it is not initialised",
+        remedy,
+        _rejoin(evidence, server),
+    )
 
 
 def not_joined(evidence: Evidence, server: ServerFacts) -> Fault | None:
@@ -61,10 +78,18 @@ def not_joined(evidence: Evidence, server: ServerFacts) -> Fault | None:
     node, has_leader = server.node, bool(evidence.observed.leader)
     if (node.reachable and node.outside) or (server.empty and not has_leader):
         state = (
-            "has not joined the cluster" if node.initialized else "is not initialised" if node.reachable else "is stopped and has no data"
+            "has not joined the cluster"
+            if node.initialized
+            else "is not initialised"
+            if node.reachable
+            else "is stopped and has no data"
         )
         cause = f"{server.label} {state}"
-        remedy = "Let it join" if has_leader else "Let it join once the cluster has a leader. Run status again when the others are unsealed"
+        remedy = (
+            "Let it join"
+            if has_leader
+            else "Let it join once the cluster has a leader. Run status again when the others are unsealed"
+        )
         return Fault(server.name, cause, remedy, remedies.join(evidence, server) if has_leader else [])
     if node.reachable or not evidence.is_no_member(server):
         return None
@@ -81,7 +106,9 @@ def membership_unreadable(evidence: Evidence) -> t.Iterator[Fault]:
     observed = evidence.observed
     if observed.leader and observed.view is None:
         denied = observed.membership_status == 403
-        remedy = "Use a token with the policy holdfast-status" if denied else "Check the leader's address, and read its log"
+        remedy = (
+            "Use a token with the policy holdfast-status" if denied else "Check the leader's address, and read its log"
+        )
         yield Fault("", f"the membership cannot be read: {observed.membership_error}", remedy)
 
 
@@ -94,7 +121,10 @@ def locked_out(evidence: Evidence, server: ServerFacts) -> Fault | None:
     """Find a member of OpenBao or Vault that missed a restore, and so lacks the current keys of the cluster port."""
     if not _is_failing(server) or not server.report.logged("unrecognized name"):
         return None
-    cause = f"{server.label} is locked out: the other members reject its cluster certificate, as happens if it misses a restore"
+    cause = (
+        f"{server.label} is locked out: the other members reject its cluster certificate, as happens if it misses a "
+        "restore"
+    )
     return Fault(server.name, cause, REJOIN, _rejoin(evidence, server))
 
 
@@ -104,7 +134,8 @@ def old_address(evidence: Evidence, server: ServerFacts) -> Fault | None:
     if member is None or not _is_failing(server) or not expected.cluster_addr:
         return None
     known, wanted = endpoint(member.address), endpoint(expected.cluster_addr)
-    # The inventory need not give an unmanaged server's cluster address. A member that advertises another one has no API address here.
+    # The inventory need not give an unmanaged server's cluster address. A member that advertises another one has no API
+    # address here.
     if known == wanted or (server.service and member.api_address):
         return None
     cause = f"{server.label} has moved: the cluster still knows it at {member.address}"
@@ -129,14 +160,18 @@ def unhealthy(evidence: Evidence, server: ServerFacts) -> Fault | None:
     return Fault(
         server.name,
         f"the server {server.member.node_id} is not healthy",
-        f"After a restart, that ends within a few seconds. Otherwise check that it and the leader reach each other's cluster port "
-        f"({server.member.address}). {remedies.show_log(server)}",
+        "After a restart, that ends within a few seconds. Otherwise check that it and the leader reach each other's "
+        f"cluster port ({server.member.address}). {remedies.show_log(server)}",
     )
 
 
 def _may_be_unmatched(evidence: Evidence) -> list[str]:
     """Return the servers that match no member, but may be one under another node ID and address."""
-    return [s.name for s in evidence.servers if s.member is None and not (s.node.reachable and s.node.outside) and not s.node.removed]
+    return [
+        s.name
+        for s in evidence.servers
+        if s.member is None and not (s.node.reachable and s.node.outside) and not s.node.removed
+    ]
 
 
 def dead_member(evidence: Evidence) -> t.Iterator[Fault]:
@@ -147,17 +182,30 @@ def dead_member(evidence: Evidence) -> t.Iterator[Fault]:
             continue
         if evidence.has_inventory and not doubt:
             cause = f"the member {member.node_id} ({member.address}) is dead, and is not in the inventory"
-            yield Fault(member.node_id, cause, "Remove it", [module("raft_peer", node_ids=[member.node_id], state="absent")])
-        elif not any(server.name in doubt and not server.unsealed for server in evidence.servers):  # Otherwise that one is the cause.
-            remedy = "If it is one of the inventory's hosts, set that host's holdfast_node_id. If it is gone, remove it with shrink"
+            yield Fault(
+                member.node_id, cause, "Remove it", [module("raft_peer", node_ids=[member.node_id], state="absent")]
+            )
+        elif not any(server.name in doubt and not server.unsealed for server in evidence.servers):
+            # Otherwise that one is the cause.
+            remedy = (
+                "If it is one of the inventory's hosts, set that host's holdfast_node_id. If it is gone, remove it "
+                "with shrink"
+            )
             yield Fault(member.node_id, f"the server {member.node_id} is not healthy", remedy)
 
 
 def unknown_member(evidence: Evidence) -> t.Iterator[Fault]:
     """Find members that the inventory does not name, and that are not known to be dead."""
-    names, doubt = [member.node_id for member in evidence.unmatched if member.healthy is not False], _may_be_unmatched(evidence)
+    names, doubt = (
+        [member.node_id for member in evidence.unmatched if member.healthy is not False],
+        _may_be_unmatched(evidence),
+    )
     if names and evidence.has_inventory:
-        remedy = f"Set holdfast_node_id for {', '.join(doubt)}" if doubt else "Add them, or remove them with the playbook shrink"
+        remedy = (
+            f"Set holdfast_node_id for {', '.join(doubt)}"
+            if doubt
+            else "Add them, or remove them with the playbook shrink"
+        )
         yield Fault("", f"members that the inventory does not name: {', '.join(names)}", remedy)
 
 
@@ -175,9 +223,13 @@ def _lacks_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:
     if member is None or member.voter or server.expected.non_voter or not server.unsealed:
         return None
     if not member.permanent_non_voter:
-        return Fault(server.name, f"{server.label} has no vote yet", "Autopilot promotes it once it has caught up and is stable")
+        return Fault(
+            server.name, f"{server.label} has no vote yet", "Autopilot promotes it once it has caught up and is stable"
+        )
     command = module("raft_peer", node_ids=[member.node_id], role="voter") if server.service else playbook("build")
-    return Fault(server.name, f"{server.label} has no vote", "Promote it, or set holdfast_node_non_voter for it", [command])
+    return Fault(
+        server.name, f"{server.label} has no vote", "Promote it, or set holdfast_node_non_voter for it", [command]
+    )
 
 
 def needed_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:

@@ -51,7 +51,10 @@ def listener(url: str, settings: Settings) -> Probe:
 
 
 def describe_certificate(pem: str) -> tuple[float | None, list[str], float | None]:
-    """Return the expiry, the names and the lifetime of the first certificate in `pem`. The times are None if it cannot be read."""
+    """Return the expiry, the names and the lifetime of the first certificate in `pem`.
+
+    The times are None if it cannot be read.
+    """
     try:
         x509.require_library()
         certificate = x509.load_all(pem.encode())[0]
@@ -68,8 +71,13 @@ def from_status(node: Node) -> Probe:
     return Probe("refused" if "refused" in node.error else "silent")
 
 
-def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float, read_metrics: bool) -> Observation:
-    """Add the results of the checks that need the leader or a token. `timeout` limits each wait for a server, in seconds."""
+def examine(
+    observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float, read_metrics: bool
+) -> Observation:
+    """Add the results of the checks that need the leader or a token.
+
+    `timeout` limits each wait for a server, in seconds.
+    """
     leader = next((node for node in nodes if node.is_leader and node.cluster_id in ("", observed.cluster_id)), None)
     if (view := observed.view) is None:
         return observed
@@ -89,19 +97,31 @@ def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], ti
         return _with_metrics(observed, cluster.settings, nodes, leader)
     except Forbidden:
         what = "free disk space" if leader.product == HOLDFAST.name else "the number of leases"
-        return dataclasses.replace(observed, not_checked=[*observed.not_checked, NO_METRICS.format(f"{what} and frequent elections")])
+        return dataclasses.replace(
+            observed, not_checked=[*observed.not_checked, NO_METRICS.format(f"{what} and frequent elections")]
+        )
 
 
-def _with_replication(observed: Observation, view: ClusterView, cluster: Cluster, nodes: t.Sequence[Node], timeout: float) -> Observation:
+def _with_replication(
+    observed: Observation, view: ClusterView, cluster: Cluster, nodes: t.Sequence[Node], timeout: float
+) -> Observation:
     """Mark the servers that respond and have not applied the leader's latest entry.
 
     They are checked by API address, because a member whose cluster address has changed is listed without one.
     """
-    urls = {node.url for node in nodes if node.reachable and not node.sealed and node.cluster_id in ("", observed.cluster_id)}
+    urls = {
+        node.url
+        for node in nodes
+        if node.reachable and not node.sealed and node.cluster_id in ("", observed.cluster_id)
+    }
     urls |= {url for url, probe in observed.probes.items() if probe.port == "open"} - {node.url for node in nodes}
     addresses = ClusterView(tuple(Server(url, "", voter=True, api_address=url) for url in urls))
     try:
-        behind = {row.node_id for row in replication.proven(cluster, addresses, write=False, timeout=timeout).servers if row.behind}
+        behind = {
+            row.node_id
+            for row in replication.proven(cluster, addresses, write=False, timeout=timeout).servers
+            if row.behind
+        }
     except RaftError:  # The leader has just changed.
         return observed
     servers = tuple(lagging(member) if member.api_address.rstrip("/") in behind else member for member in view.servers)
@@ -136,13 +156,21 @@ def _with_metrics(observed: Observation, settings: Settings, nodes: t.Sequence[N
 def _age(leader: Node, now: float) -> float | None:
     """Return the seconds since the leader's election, by its own clock."""
     try:
-        return max(0.0, now + (leader.clock_offset or 0) - calendar.timegm(time.strptime(leader.active_time[:19], "%Y-%m-%dT%H:%M:%S")))
+        return max(
+            0.0,
+            now
+            + (leader.clock_offset or 0)
+            - calendar.timegm(time.strptime(leader.active_time[:19], "%Y-%m-%dT%H:%M:%S")),
+        )
     except ValueError:
         return None
 
 
 def _gauge(client: Client, ending: str) -> float | None:
-    """Return a gauge by the end of its name, which has a configurable prefix. Raises Forbidden; other errors give None."""
+    """Return a gauge by the end of its name, which has a configurable prefix.
+
+    Raises Forbidden; other errors give None.
+    """
     try:
         gauges = client.get("sys/metrics").data.get("Gauges") or ()
     except Forbidden:
@@ -153,7 +181,10 @@ def _gauge(client: Client, ending: str) -> float | None:
 
 
 def _lost_elections(client: Client) -> int:
-    """Return how often a server has lost leadership. Only the Prometheus format counts from the start, and it may be disabled."""
+    """Return how often a server has lost leadership.
+
+    Only the Prometheus format counts from the start, and it may be disabled.
+    """
     chunks: list[bytes] = []
     with contextlib.suppress(RaftError):
         client.download("sys/metrics?format=prometheus", chunks.append)

@@ -10,7 +10,13 @@ import shlex
 import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, module, on_host, only_if, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import (
+    Command,
+    module,
+    on_host,
+    only_if,
+    playbook,
+)
 
 
 def systemctl(server: ServerFacts, verb: str) -> Command:
@@ -24,7 +30,10 @@ def show_log(server: ServerFacts) -> str:
 
 
 def _limited(evidence: Evidence, name: str) -> str:
-    """Return a playbook's name, with a --limit that leaves out the lost and the empty servers. It would fail on those."""
+    """Return a playbook's name, with a --limit that leaves out the lost and the empty servers.
+
+    It would fail on those.
+    """
     hosts = [server.name for server in evidence.servers if not server.empty and server.probe.port != "silent"]
     partial = evidence.has_inventory and 0 < len(hosts) < len(evidence.servers)
     return f"{name} --limit {shlex.quote(','.join(hosts))}" if partial else name
@@ -33,7 +42,11 @@ def _limited(evidence: Evidence, name: str) -> str:
 def unseal(evidence: Evidence) -> list[Command]:
     """Return the commands that unseal the servers."""
     if evidence.controller.key_holders:
-        return [playbook(_limited(evidence, "unseal"), "each key holder, with their own key", partial="true", shares_file="FILE")]
+        return [
+            playbook(
+                _limited(evidence, "unseal"), "each key holder, with their own key", partial="true", shares_file="FILE"
+            )
+        ]
     return [playbook(_limited(evidence, "unseal"))]
 
 
@@ -47,13 +60,18 @@ def start(evidence: Evidence, server: ServerFacts, verb: str = "start") -> list[
 def restart(evidence: Evidence, server: ServerFacts) -> list[Command]:
     """Return the commands that restart a server that serves no requests.
 
-    It may still vote. So while there is a leader, only the first such server gets commands, and only if the others have a quorum.
+    It may still vote. So while there is a leader, only the first such server gets commands, and only if the others have
+    a quorum.
     """
-    failing = [other for other in evidence.servers if not other.unsealed and other.probe.port == "open" and not other.empty]
+    failing = [
+        other for other in evidence.servers if not other.unsealed and other.probe.port == "open" and not other.empty
+    ]
     voting = [other for other in evidence.voters if other != server and (other.unsealed or other.sealed_voter)]
     if evidence.observed.leader and (failing[0] != server or len(voting) < evidence.quorum):
         return []
-    return start(evidence, server, "restart") if server.service else [systemctl(server, "stop"), *start(evidence, server)]
+    return (
+        start(evidence, server, "restart") if server.service else [systemctl(server, "stop"), *start(evidence, server)]
+    )
 
 
 def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list[Command]:
@@ -70,7 +88,9 @@ def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
         partial = evidence.has_inventory and len(reached) < len(evidence.servers)
         return [playbook(f"build --limit {shlex.quote(','.join(reached))}" if partial else "build")]
     leader = evidence.observed.leader
-    node_id = server.report.node_id or (server.member.node_id if server.member else server.expected.node_id) or "NODE_ID"
+    node_id = (
+        server.report.node_id or (server.member.node_id if server.member else server.expected.node_id) or "NODE_ID"
+    )
     return [
         *([] if server.node.reachable and server.empty else [systemctl(server, "start")]),
         module(
@@ -87,7 +107,8 @@ def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
 def rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
     """Return the commands that remove a server from the cluster, move its data aside, and let it join again."""
     commands = []
-    if server.member and server.service:  # Once it is down, the playbook shrink may not recognise an unmanaged server's host.
+    # Once it is down, the playbook shrink may not recognise an unmanaged server's host.
+    if server.member and server.service:
         commands.append(module("raft_peer", node_ids=[server.member.node_id], state="absent"))
     elif server.member:
         commands.append(playbook("shrink", remove=server.name, wipe="false"))
@@ -97,7 +118,10 @@ def rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
 
 
 def _move_data_aside(evidence: Evidence, server: ServerFacts) -> Command:
-    """Return the command that moves a server's data into a subdirectory. The data directory itself may be a mount point."""
+    """Return the command that moves a server's data into a subdirectory.
+
+    The data directory itself may be a mount point.
+    """
     name = time.strftime("before-rejoin-%Y%m%dT%H%M%SZ", time.gmtime(evidence.observed.time))
     move = f"find . -mindepth 1 -maxdepth 1 ! -name 'before-*' ! -name lost+found -exec mv -t {name} {{}} +"
     return on_host(server.name, f"(cd {shlex.quote(server.report.data_dir or 'DATA_DIR')} && mkdir {name} && {move})")
@@ -111,5 +135,7 @@ def renew_certificate(evidence: Evidence, server: ServerFacts) -> tuple[str, lis
         if server.expected.certificate_expiry in (None, server.probe.certificate_expiry):
             return "Issue and install a new certificate", [playbook("build")]
         # The playbook build refuses to replace a certificate that is newer than the controller's.
-        return "It is not the one on this controller. Give all servers new certificates", [playbook("rotate_certificates", force="true")]
+        return "It is not the one on this controller. Give all servers new certificates", [
+            playbook("rotate_certificates", force="true")
+        ]
     return "Replace its certificate on the controller (holdfast_tls_cert), and install it", [playbook("build")]

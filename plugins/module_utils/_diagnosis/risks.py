@@ -43,7 +43,8 @@ def seal_failing(_evidence: Evidence, server: ServerFacts) -> Fault | None:
     return Fault(
         server.name,
         f"{server.label}: {server.node.seal_warning}",
-        "Repair the key service or its credentials before any server restarts. New credentials in the configuration need a restart",
+        "Repair the key service or its credentials before any server restarts. New credentials in the configuration "
+        "need a restart",
         [playbook("rolling_restart", "only after the configuration has new credentials", force="true")],
     )
 
@@ -86,17 +87,25 @@ def certificate_not_installed(_evidence: Evidence, server: ServerFacts) -> Fault
 
 
 def _ending(evidence: Evidence, kind: str, seconds: float, share: float) -> t.Iterator[tuple[Validity, str]]:
-    """Yield the CAs or CRLs that have neither `seconds` nor that `share` of their lifetime left, each with a text that says so."""
+    """Yield the CAs or CRLs that have neither `seconds` nor that `share` of their lifetime left, each with a text that
+    says so.
+    """
     now = evidence.observed.time
     for one in evidence.observed.validities:
         if one.kind == kind and one.end - now <= min(seconds, share * (one.end - one.start)):
-            yield one, f"{one.mount}issuer/{one.issuer} {'expired' if one.end <= now else 'expires'} on {_date(one.end)}"
+            yield (
+                one,
+                f"{one.mount}issuer/{one.issuer} {'expired' if one.end <= now else 'expires'} on {_date(one.end)}",
+            )
 
 
 def ca_expiring(evidence: Evidence) -> t.Iterator[Fault]:
     """Find issuers in PKI mounts that expire soon or have expired."""
     for ca, text in _ending(evidence, "ca", CA_WARNING_S, CERTIFICATE_WARNING_SHARE):
-        remedy = f"Set up a new issuer, and name it in {ca.mount}config/issuers. Delete the old one when it has expired (docs/pki.md)"
+        remedy = (
+            f"Set up a new issuer, and name it in {ca.mount}config/issuers. Delete the old one when it has expired "
+            "(docs/pki.md)"
+        )
         yield Fault("", f"the CA {text}", remedy)
 
 
@@ -114,13 +123,18 @@ def crl_expiring(evidence: Evidence) -> t.Iterator[Fault]:
 
 
 def _advertised(evidence: Evidence, server: ServerFacts) -> tuple[str, bool]:
-    """Return the API address that a server advertises if that does not work from here, and whether it can work anywhere."""
+    """Return the API address that a server advertises if that does not work from here, and whether it can work
+    anywhere.
+    """
     address = server.member.api_address.rstrip("/") if server.member and server.unsealed else ""
     if not address or address == server.node.url:
         return "", True
     host, probe = endpoint(address)[0], evidence.observed.probes.get(address)
     only_local = host.startswith(LOCAL_HOSTS) and not endpoint(server.node.url)[0].startswith(LOCAL_HOSTS)
-    wrong_scheme = endpoint(address) == endpoint(server.node.url) and address.partition(":")[0] != server.node.url.partition(":")[0]
+    wrong_scheme = (
+        endpoint(address) == endpoint(server.node.url)
+        and address.partition(":")[0] != server.node.url.partition(":")[0]
+    )
     if only_local or wrong_scheme or host in ("0.0.0.0", "::") or (probe and probe.port == "refused"):
         return address, False
     return (address if probe and probe.port == "silent" else ""), True
@@ -129,8 +143,11 @@ def _advertised(evidence: Evidence, server: ServerFacts) -> tuple[str, bool]:
 def _wrong_api_addr(server: ServerFacts, address: str, reason: str) -> Fault:
     return Fault(
         server.name,
-        f"{server.label} advertises the API address {address}, {reason}. Clients are redirected there while it is the leader",
-        "Correct api_addr in its configuration, and restart it" if server.service else "Restart it with the inventory's address",
+        f"{server.label} advertises the API address {address}, {reason}. Clients are redirected there while it is the "
+        "leader",
+        "Correct api_addr in its configuration, and restart it"
+        if server.service
+        else "Restart it with the inventory's address",
         [playbook("rolling_restart")],
     )
 
@@ -142,17 +159,28 @@ def wrong_api_addr(evidence: Evidence, server: ServerFacts) -> Fault | None:
 
 
 def unreachable_api_addr(evidence: Evidence, server: ServerFacts) -> Fault | None:
-    """Find an advertised API address that this controller cannot reach. It may be right for clients in another network."""
+    """Find an advertised API address that this controller cannot reach.
+
+    It may be right for clients in another network.
+    """
     address, may_work = _advertised(evidence, server)
-    return _wrong_api_addr(server, address, "which this controller cannot reach")._replace(commands=()) if address and may_work else None
+    return (
+        _wrong_api_addr(server, address, "which this controller cannot reach")._replace(commands=())
+        if address and may_work
+        else None
+    )
 
 
 def clock_skew(evidence: Evidence, server: ServerFacts) -> Fault | None:
-    """Find a server whose clock differs from the others. Tokens and leases would expire early or late after a failover."""
+    """Find a server whose clock differs from the others.
+
+    Tokens and leases would expire early or late after a failover.
+    """
     offsets = [node.clock_offset for node in evidence.nodes if node.clock_offset is not None]
     if server.node.clock_offset is None or max(offsets) - min(offsets) <= MAX_CLOCK_SKEW_S:
         return None
-    skew = server.node.clock_offset - statistics.median(offsets if len(offsets) % 2 else [*offsets, 0])  # The controller breaks a tie.
+    # The controller breaks a tie.
+    skew = server.node.clock_offset - statistics.median(offsets if len(offsets) % 2 else [*offsets, 0])
     if abs(skew) <= MAX_CLOCK_SKEW_S / 2:
         return None
     cause = f"the clock of {server.label} is {abs(skew):.0f} seconds {'ahead of' if skew > 0 else 'behind'} the others"
@@ -163,20 +191,36 @@ def mixed_versions(evidence: Evidence) -> t.Iterator[Fault]:
     """Find servers with different versions, which an interrupted upgrade leaves behind."""
     versions: dict[str, list[str]] = {}
     for server in evidence.servers:
-        if server.node.version and server.node.initialized and not server.node.removed and not evidence.is_foreign(server):
+        if (
+            server.node.version
+            and server.node.initialized
+            and not server.node.removed
+            and not evidence.is_foreign(server)
+        ):
             versions.setdefault(server.node.version, []).append(server.name)
     if len(versions) > 1:
-        cause = "the servers run different versions: " + "; ".join(f"{key} on {', '.join(names)}" for key, names in versions.items())
+        cause = "the servers run different versions: " + "; ".join(
+            f"{key} on {', '.join(names)}" for key, names in versions.items()
+        )
         if evidence.managed:
             yield Fault("", cause, "Upgrade the remaining servers", [playbook("upgrade")])
         else:
-            yield Fault("", cause, "Install the newest of them on every host, and restart the servers", [playbook("rolling_restart")])
+            yield Fault(
+                "",
+                cause,
+                "Install the newest of them on every host, and restart the servers",
+                [playbook("rolling_restart")],
+            )
 
 
 def frequent_elections(evidence: Evidence) -> t.Iterator[Fault]:
     """Find a leader that keeps changing. A single recent election is normal after a build or a restart."""
     observed = evidence.observed
-    if observed.leader_age is not None and observed.leader_age < RECENT_ELECTION_S and observed.lost_elections >= MANY_LOST_ELECTIONS:
+    if (
+        observed.leader_age is not None
+        and observed.leader_age < RECENT_ELECTION_S
+        and observed.lost_elections >= MANY_LOST_ELECTIONS
+    ):
         yield Fault(
             "",
             f"the leader changes often: it was elected {observed.leader_age:.0f} seconds ago, and has lost leadership "
@@ -190,13 +234,17 @@ def token_expiring(evidence: Evidence) -> t.Iterator[Fault]:
     ttl = evidence.observed.token_ttl
     if ttl is not None and ttl < TOKEN_WARNING_S:
         cause = f"the token of this run expires on {_date(evidence.observed.time + ttl)}"
-        yield Fault("", cause, "For scheduled jobs, use a periodic token, which each run renews (docs/tokens-and-policies.md)")
+        yield Fault(
+            "", cause, "For scheduled jobs, use a periodic token, which each run renews (docs/tokens-and-policies.md)"
+        )
 
 
 def many_leases(evidence: Evidence) -> t.Iterator[Fault]:
     """Find so many leases that unsealing and failover become slow."""
     if evidence.observed.leases >= MANY_LEASES:
-        remedy = "Find the client that keeps logging in, shorten its TTL, and revoke its leases with lease revoke -prefix"
+        remedy = (
+            "Find the client that keeps logging in, shorten its TTL, and revoke its leases with lease revoke -prefix"
+        )
         yield Fault("", f"the cluster has {evidence.observed.leases} leases", remedy)
 
 
@@ -206,11 +254,18 @@ def _snapshot_remedy(evidence: Evidence) -> tuple[str, list[Command]]:
     advice = f"Correct the cause, and run the job again. Its log is on the leader's host: journalctl -u '{unit}*'"
     if evidence.controller.has_schedule or not evidence.has_inventory:
         return advice, [playbook("snapshot_schedule")]
-    return f"{advice}. This inventory has no holdfast_snapshot_schedule: set it, or delete the secret {record.PATH} if no job runs", []
+    return (
+        f"{advice}. This inventory has no holdfast_snapshot_schedule: set it, or delete the secret {record.PATH} if "
+        "no job runs",
+        [],
+    )
 
 
 def snapshot_overdue(evidence: Evidence) -> t.Iterator[Fault]:
-    """Find scheduled snapshots that have stopped or never began. The leader's clock counts, since it gave them their times."""
+    """Find scheduled snapshots that have stopped or never began.
+
+    The leader's clock counts, since it gave them their times.
+    """
     known = evidence.observed.snapshots
     if known is None:
         return
@@ -221,17 +276,25 @@ def snapshot_overdue(evidence: Evidence) -> t.Iterator[Fault]:
             yield Fault("", cause, "Install the job", [playbook("snapshot_schedule")])
     elif evidence.controller.snapshot_target not in ("", known.target):
         cause = (
-            f"the snapshots go to {known.target}, but a restore would look in {evidence.controller.snapshot_target}, as the inventory says"
+            f"the snapshots go to {known.target}, but a restore would look in {evidence.controller.snapshot_target}, "
+            "as the inventory says"
         )
         yield Fault("", cause, "Correct the inventory, or move the job to its target", [playbook("snapshot_schedule")])
     elif known.is_ahead(now):
-        cause = f"the last snapshot in {known.target} is dated {_date(known.stored)}, so a clock is or was wrong, and its age is unknown"
+        cause = (
+            f"the last snapshot in {known.target} is dated {_date(known.stored)}, so a clock is or was wrong, and its "
+            "age is unknown"
+        )
         yield Fault("", cause, *_snapshot_remedy(evidence))
     elif known.is_overdue(now):
         cause = f"no snapshot has been stored in {known.target}"
         if known.stored:
             cause += f" since {_date(known.stored)}, although one is due every {known.every} seconds"
-        error = f"The job's error: {known.error}" if known.error else "The job has reported no error, so its timer or token may be gone"
+        error = (
+            f"The job's error: {known.error}"
+            if known.error
+            else "The job has reported no error, so its timer or token may be gone"
+        )
         yield Fault("", f"{cause}. {error}", *_snapshot_remedy(evidence))
 
 

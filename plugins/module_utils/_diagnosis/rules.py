@@ -4,8 +4,8 @@
 
 """The table of rules that turns evidence about a cluster into findings. No I/O.
 
-A cause hides its symptoms: a rule's finding is dropped if an earlier rule in its `hidden_by` has found something about the same server,
-or if either of them is about the whole cluster.
+A cause hides its symptoms: a rule's finding is dropped if an earlier rule in its `hidden_by` has found something about
+the same server, or if either of them is about the whole cluster.
 """
 
 from __future__ import annotations
@@ -72,7 +72,12 @@ RULES = (
         (*_NO_DATA, "other_cluster", "removed", "empty_member", "certificate_rejected"),
     ),
     Rule("damaged_data", "problem", _each(availability.damaged_data), ("quorum_lost", *_OUTSIDE, "disk_full")),
-    Rule("stopped", "problem", _each(availability.stopped), ("quorum_lost", "damaged_data", *_OUTSIDE, *_EXHAUSTED, "disk_full")),
+    Rule(
+        "stopped",
+        "problem",
+        _each(availability.stopped),
+        ("quorum_lost", "damaged_data", *_OUTSIDE, *_EXHAUSTED, "disk_full"),
+    ),
     Rule("unreachable", "problem", _each(availability.unreachable), ("quorum_lost", "not_joined")),
     Rule(
         "not_responding",
@@ -81,8 +86,15 @@ RULES = (
         ("stopped", "unreachable", "certificate_rejected", "not_joined", "out_of_descriptors"),
     ),
     Rule("sealed", "problem", _each(availability.sealed), ("quorum_lost", "removed", "out_of_memory")),
-    Rule("no_active_server", "problem", availability.no_active_server, ("quorum_lost", "disk_full", "out_of_descriptors")),
-    Rule("no_leader", "problem", availability.no_leader, ("quorum_lost", "disk_full", "out_of_descriptors", "no_active_server")),
+    Rule(
+        "no_active_server", "problem", availability.no_active_server, ("quorum_lost", "disk_full", "out_of_descriptors")
+    ),
+    Rule(
+        "no_leader",
+        "problem",
+        availability.no_leader,
+        ("quorum_lost", "disk_full", "out_of_descriptors", "no_active_server"),
+    ),
     Rule("audit_blocked", "problem", availability.audit_blocked),
     Rule("membership_unreadable", "problem", membership.membership_unreadable, ("missing_files", "audit_blocked")),
     Rule("locked_out", "problem", _each(membership.locked_out), _FAILING),
@@ -92,7 +104,12 @@ RULES = (
     Rule("health_unknown", "problem", membership.health_unknown),
     Rule("needed_vote", "problem", _each(membership.needed_vote), OUT_OF_SERVICE),
     Rule("seal_failing", "problem", _each(risks.seal_failing)),
-    Rule("certificate_expiring", "problem", _each(risks.certificate_expiring), ("certificate_not_loaded", "certificate_rejected")),
+    Rule(
+        "certificate_expiring",
+        "problem",
+        _each(risks.certificate_expiring),
+        ("certificate_not_loaded", "certificate_rejected"),
+    ),
     Rule("wrong_api_addr", "problem", _each(risks.wrong_api_addr), _OUTSIDE),
     Rule("clock_skew", "problem", _each(risks.clock_skew)),
     Rule("mixed_versions", "problem", risks.mixed_versions),
@@ -102,7 +119,10 @@ RULES = (
     Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),
     Rule("unknown_member", "warning", membership.unknown_member),
     Rule(
-        "certificate_not_installed", "warning", _each(risks.certificate_not_installed), ("certificate_expiring", "certificate_not_loaded")
+        "certificate_not_installed",
+        "warning",
+        _each(risks.certificate_not_installed),
+        ("certificate_expiring", "certificate_not_loaded"),
     ),
     Rule("unreachable_api_addr", "warning", _each(risks.unreachable_api_addr), _OUTSIDE),
     Rule("frequent_elections", "warning", risks.frequent_elections, ("disk_full",)),
@@ -129,7 +149,8 @@ def diagnose(evidence: Evidence) -> list[Finding]:
 def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
     """Return how many more voters may fail, or -1 if that is unknown.
 
-    Autopilot needs some seconds to notice a fault, and may report nothing. A voter that was seen here counts by its findings.
+    Autopilot needs some seconds to notice a fault, and may report nothing. A voter that was seen here counts by its
+    findings.
     """
     view = evidence.observed.view
     if view is None:

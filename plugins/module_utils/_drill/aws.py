@@ -34,10 +34,15 @@ class Credentials(t.NamedTuple):
 
 
 def credentials(settings: t.Mapping[str, str], environment: t.Mapping[str, str]) -> Credentials:
-    """Return the credentials in a seal's settings, its environment, its credentials file or the instance's role. Raise Refused."""
+    """Return the credentials in a seal's settings, its environment, its credentials file or the instance's role.
+
+    Raise Refused.
+    """
     profiles = configparser.ConfigParser(interpolation=None)
     with contextlib.suppress(configparser.Error):
-        profiles.read_string(text_of(settings.get("shared_creds_filename") or environment.get("AWS_SHARED_CREDENTIALS_FILE", "")))
+        profiles.read_string(
+            text_of(settings.get("shared_creds_filename") or environment.get("AWS_SHARED_CREDENTIALS_FILE", ""))
+        )
     profile = settings.get("shared_creds_profile") or environment.get("AWS_PROFILE") or "default"
     in_file = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
     for found in (
@@ -51,18 +56,25 @@ def credentials(settings: t.Mapping[str, str], environment: t.Mapping[str, str])
     with contextlib.suppress(ValueError, KeyError, IndexError):
         role = json.loads(metadata(roles + metadata(roles, environment).split()[0], environment))
         return Credentials(role["AccessKeyId"], role["SecretAccessKey"], role["Token"])
-    raise Refused("there are no AWS credentials in the seal's settings, in the server's environment, or in a role of the instance")
+    raise Refused(
+        "there are no AWS credentials in the seal's settings, in the server's environment, or in a role of the instance"
+    )
 
 
 def metadata(path: str, environment: t.Mapping[str, str]) -> str:
-    """Return a value of the instance's metadata, or "". Outside EC2, only an endpoint that the server's environment names is asked."""
+    """Return a value of the instance's metadata, or "".
+
+    Outside EC2, only an endpoint that the server's environment names is asked.
+    """
     on_ec2 = any(text_of(file).startswith(begin) for file, begin in EC2_SIGNS.items())
     endpoint = environment.get("AWS_EC2_METADATA_SERVICE_ENDPOINT") or (METADATA if on_ec2 else "")
     if not endpoint or environment.get("AWS_EC2_METADATA_DISABLED", "").lower() == "true":
         return ""
 
     def ask(method: str, target: str, headers: dict[str, str]) -> str:
-        with contextlib.closing(http.client.HTTPConnection(urlsplit(endpoint).netloc, timeout=METADATA_TIMEOUT_S)) as connection:
+        with contextlib.closing(
+            http.client.HTTPConnection(urlsplit(endpoint).netloc, timeout=METADATA_TIMEOUT_S)
+        ) as connection:
             connection.request(method, f"/latest/{target}", headers=headers)
             response = connection.getresponse()
             return response.read().decode() if response.status == http.HTTPStatus.OK else ""
@@ -73,15 +85,36 @@ def metadata(path: str, environment: t.Mapping[str, str]) -> str:
     return ""
 
 
-def signed(headers: t.Mapping[str, str], path: str, body: bytes, region: str, keys: Credentials, now: float) -> dict[str, str]:
-    """Return the headers of a POST request to KMS, with its signature. `headers` has names in lower case, and includes `host`."""
+def signed(
+    headers: t.Mapping[str, str], path: str, body: bytes, region: str, keys: Credentials, now: float
+) -> dict[str, str]:
+    """Return the headers of a POST request to KMS, with its signature.
+
+    `headers` has names in lower case, and includes `host`.
+    """
     moment = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now))
-    found = {**headers, "x-amz-date": moment, **({"x-amz-security-token": keys.session_token} if keys.session_token else {})}
+    found = {
+        **headers,
+        "x-amz-date": moment,
+        **({"x-amz-security-token": keys.session_token} if keys.session_token else {}),
+    }
     names, scope = sorted(found), (moment[:8], region, "kms", "aws4_request")
-    request = ["POST", path, "", *(f"{name}:{found[name]}" for name in names), "", ";".join(names), hashlib.sha256(body).hexdigest()]
-    text = "\n".join(["AWS4-HMAC-SHA256", moment, "/".join(scope), hashlib.sha256("\n".join(request).encode()).hexdigest()])
+    request = [
+        "POST",
+        path,
+        "",
+        *(f"{name}:{found[name]}" for name in names),
+        "",
+        ";".join(names),
+        hashlib.sha256(body).hexdigest(),
+    ]
+    text = "\n".join(
+        ["AWS4-HMAC-SHA256", moment, "/".join(scope), hashlib.sha256("\n".join(request).encode()).hexdigest()]
+    )
     digest = f"AWS4{keys.secret_key}".encode()
     for part in (*scope, text):
         digest = hmac.digest(digest, part.encode(), "sha256")
-    fields = f"Credential={keys.access_key}/{'/'.join(scope)}, SignedHeaders={';'.join(names)}, Signature={digest.hex()}"
+    fields = (
+        f"Credential={keys.access_key}/{'/'.join(scope)}, SignedHeaders={';'.join(names)}, Signature={digest.hex()}"
+    )
     return {**found, "authorization": f"AWS4-HMAC-SHA256 {fields}"}

@@ -27,7 +27,10 @@ class Browser:
         self._remove("sys/quotas/rate-limit/", self.keys)
 
     def disable_audit(self) -> None:
-        """Remove the audit devices, whose logs would fill the sandbox's memory. Those from a configuration file stay."""
+        """Remove the audit devices, whose logs would fill the sandbox's memory.
+
+        Those from a configuration file stay.
+        """
         self._remove("sys/audit/", lambda path: self.get(path.rstrip("/")))
 
     def _remove(self, folder: str, listed: t.Callable[[str], t.Iterable[str]]) -> None:
@@ -51,7 +54,9 @@ class Browser:
         return self.keys(f"{mount}{'metadata/' if versioned else ''}{folder}")
 
     def versions(self, mount: str, path: str, metadata: Body) -> t.Iterator[tuple[str, t.Any]]:
-        """Yield the number and data of each version of a secret, oldest first, except the deleted and destroyed ones."""
+        """Yield the number and data of each version of a secret, oldest first, except the deleted and destroyed
+        ones.
+        """
         for number, version in sorted((metadata.get("versions") or {}).items(), key=lambda pair: int(pair[0])):
             if version.get("destroyed"):
                 continue
@@ -72,7 +77,14 @@ class Browser:
     def get(self, path: str, query: str = "") -> Body:
         target = _kv.quoted(path) + query
         try:
-            return _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]).get("data") or {}
+            return (
+                _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]).get(
+                    "data"
+                )
+                or {}
+            )
         except ApiError as exc:
             reason = "; ".join(exc.errors) or "no reason given"
-            raise type(exc)(f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors) from None
+            raise type(exc)(
+                f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors
+            ) from None

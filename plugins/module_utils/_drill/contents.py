@@ -54,12 +54,20 @@ class Contents:
 
     def missing_in(self, other: Contents) -> list[str]:
         """Return the names of the mounts, auth methods and policies that `other` lacks."""
-        return [f"{word} {name}" for kind, word in OBJECTS.items() for name in sorted(self.objects[kind] - other.objects[kind])]
+        return [
+            f"{word} {name}"
+            for kind, word in OBJECTS.items()
+            for name in sorted(self.objects[kind] - other.objects[kind])
+        ]
 
     def check_kept_in(self, later: Contents) -> None:
         """Raise RaftError if `later` lacks any of these contents, or has other secrets."""
-        expired = {name for name, deletion in self.expiring.items() if _kv.is_due(deletion, time.time())} - set(later.hashes)
-        changed = sorted(name for name in {*self.hashes, *later.hashes} - expired if self.hashes.get(name) != later.hashes.get(name))
+        expired = {name for name, deletion in self.expiring.items() if _kv.is_due(deletion, time.time())} - set(
+            later.hashes
+        )
+        changed = sorted(
+            name for name in {*self.hashes, *later.hashes} - expired if self.hashes.get(name) != later.hashes.get(name)
+        )
         if changed:
             raise RaftError(f"these secrets differ: {shortened(changed, MAX_NAMES)}")
         if missing := [*self.missing_in(later), *sorted(self.keys - later.keys)]:
@@ -122,9 +130,14 @@ def _hash(data: t.Any) -> bytes:
 
 
 def is_broken(api: Api, mount: str) -> bool:
-    """Return whether a mount fails to show its help. A server keeps a mount whose type it no longer knows, and fails there."""
+    """Return whether a mount fails to show its help.
+
+    A server keeps a mount whose type it no longer knows, and fails there.
+    """
     try:
-        _kv.retry(lambda: api.request("GET", f"{_kv.quoted(mount)}?help=1"), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
+        _kv.retry(
+            lambda: api.request("GET", f"{_kv.quoted(mount)}?help=1"), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]
+        )
     except ApiError as exc:
         return exc.says("backend is nil") or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR
     return False

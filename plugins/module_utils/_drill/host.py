@@ -2,10 +2,13 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The program that conducts a drill on the host. It fetches and verifies the snapshot, runs the sandbox, and prints the report as JSON.
+"""The program that conducts a drill on the host.
 
-It arrives on standard input, followed by an Order and the files that the order announces. It writes no file: the snapshot is held in
-anonymous memory, which the kernel frees when the process ends in any way. Its child processes end with it.
+It fetches and verifies the snapshot, runs the sandbox, and prints the report as JSON.
+
+It arrives on standard input, followed by an Order and the files that the order announces. It writes no file: the
+snapshot is held in anonymous memory, which the kernel frees when the process ends in any way. Its child processes end
+with it.
 """
 
 from __future__ import annotations
@@ -30,20 +33,29 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.target impor
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory, relay, sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.key_service import KeyService, key_service
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import DRILL, Order
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import ARCHIVE_ONLY, FAILED, PASSED, REFUSED, Report
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import (
+    ARCHIVE_ONLY,
+    FAILED,
+    PASSED,
+    REFUSED,
+    Report,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import UNIT_PROPERTIES, Settings, read_environment
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import (
+    UNIT_PROPERTIES,
+    Settings,
+    read_environment,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, compatibility
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 # The Python code that loads this program from standard input. Its argument is the size of the zip application.
 START = (
-    "import os, sys, tempfile; "
-    "program = open(os.memfd_create('drill'), 'w+b') if hasattr(os, 'memfd_create') else tempfile.TemporaryFile(); "
-    "program.write(sys.stdin.buffer.read(int(sys.argv[1]))); "
-    f"program.flush(); sys.path.insert(0, '/proc/self/fd/%d' % program.fileno()); from {__name__} import main; main(program)"
+    "import os, sys, tempfile; program = open(os.memfd_create('drill'), 'w+b') if hasattr(os, 'memfd_create') else "
+    "tempfile.TemporaryFile(); program.write(sys.stdin.buffer.read(int(sys.argv[1]))); program.flush(); "
+    f"sys.path.insert(0, '/proc/self/fd/%d' % program.fileno()); from {__name__} import main; main(program)"
 )
 HEARTBEAT_S = 0.5
 OUTPUT = threading.Lock()  # Keeps the heartbeat out of the report.
@@ -52,8 +64,8 @@ OUTPUT = threading.Lock()  # Keeps the heartbeat out of the report.
 class Drill:
     """One drill on this host. It fills in `report` as it proceeds.
 
-    For another program than the drill's own, it adds to `more`: the program's `result`, the Unix time at which the snapshot was `made`, and
-    the names of the `older` snapshots at the target.
+    For another program than the drill's own, it adds to `more`: the program's `result`, the Unix time at which the
+    snapshot was `made`, and the names of the `older` snapshots at the target.
     """
 
     def __init__(self, order: Order, program: t.BinaryIO, report: Report) -> None:
@@ -82,15 +94,17 @@ class Drill:
         begun, needs_service = None, contents.seal_type not in ("shamir", "static")
         try:
             memory.check(described.size, self._package_size, taken=report.size + self._package_size)
-            begun = self._restore(contents, self._key_service(contents.seal_type) if needs_service else None, time.monotonic() - began)
+            begun = self._restore(
+                contents, self._key_service(contents.seal_type) if needs_service else None, time.monotonic() - began
+            )
             report.verdict = PASSED
         except Refused as exc:
             if not needs_service:
                 raise
             report.verdict = ARCHIVE_ONLY
             report.reason = order.hidden(
-                f"it is complete and undamaged, but it was not restored{' and the upgrade was not rehearsed' if order.package else ''}, "
-                f"because {exc}"
+                "it is complete and undamaged, but it was not "
+                f"restored{' and the upgrade was not rehearsed' if order.package else ''}, because {exc}"
             )
         if selection and self._schedule and order.inside == DRILL:
             selection.check_not_rebuilt(report.counts.get("secrets"))
@@ -100,7 +114,9 @@ class Drill:
         order, report = self._order, self._report
         target = Target(schedule)
         report.source = target.place
-        selection = Selection.of(target.files(), target.place, order.cluster, order.snapshot, order.running, time.time(), order.before)
+        selection = Selection.of(
+            target.files(), target.place, order.cluster, order.snapshot, order.running, time.time(), order.before
+        )
         report.file, report.warnings = selection.name.file, selection.warnings
         self.more["older"] = selection.older
         memory.check(selection.size, self._package_size, taken=self._package_size)
@@ -124,7 +140,9 @@ class Drill:
         order, environment = self._order, {}
         if order.unit:
             command = ["systemctl", "show", "-p", UNIT_PROPERTIES, order.unit]
-            shown = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False).stdout
+            shown = subprocess.run(
+                command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False
+            ).stdout
             environment = dict(Settings.of_unit(shown).environment)
         elif order.files:
             environment = read_environment([f"{os.path.dirname(order.files[0])}/environment"])
@@ -136,21 +154,28 @@ class Drill:
         """Restore the snapshot in the sandbox, and return the time `begun` of the job's record in it, or 0."""
         order, report = self._order, self._report
         if order.key_error or not order.shares:
-            raise Refused(order.key_error or "the controller has no readable unseal or recovery keys. Set holdfast_shares_file")
+            raise Refused(
+                order.key_error or "the controller has no readable unseal or recovery keys. Set holdfast_shares_file"
+            )
         keys = seal_keys_for(contents.seal_key_id, order.seal_keys) if contents.seal_type == "static" else {}
-        if not sandbox.can_execute(order.program):  # It gets a copy of a program that only the server's account may run.
+        # It gets a copy of a program that only the server's account may run.
+        if not sandbox.can_execute(order.program):
             self._files[sandbox.SERVER] = os.fdopen(os.open(order.program, os.O_RDONLY), "rb")
             places = [place for place in order.places if place != order.program]
             order = dataclasses.replace(order, program=f"{sandbox.HOME}/{sandbox.SERVER}", places=places)
         way_out = relay.Relay(service) if service else None
         seal, channel = service.seal(relay.URL) if service else {}, way_out.channel if way_out else 0
-        found = sandbox.run(dataclasses.replace(order, schedule=None, seal_keys=keys, seal=seal, relay=channel), self._files)
+        found = sandbox.run(
+            dataclasses.replace(order, schedule=None, seal_keys=keys, seal=seal, relay=channel), self._files
+        )
         if "error" in found and way_out and way_out.failure:
             raise Refused(way_out.failure)
         if "restore_seconds" in found:
             report.recovery_seconds, report.version = round(elapsed + found["restore_seconds"], 1), found["version"]
         report.counts, report.upgrade = found.get("counts", {}), found.get("upgrade", {})
-        report.warnings += [f"the namespace {name} has a seal of its own, and was not read" for name in found.get("sealed", ())]
+        report.warnings += [
+            f"the namespace {name} has a seal of its own, and was not read" for name in found.get("sealed", ())
+        ]
         self.more["result"] = found.get("result")
         if "error" in found:
             raise (Refused if found["refused"] else RaftError)(found["error"])
@@ -163,7 +188,10 @@ def seal_keys_for(key_id: str, given: t.Mapping[str, str]) -> dict[str, str]:
     If no key has that ID, the current key is tried under it. A key that is given as `file://PATH` is read on this host.
     """
     if not given:
-        raise Refused("the snapshot needs a static seal key, and the controller has none. Copy it to seal.key in holdfast_secrets_dir")
+        raise Refused(
+            "the snapshot needs a static seal key, and the controller has none. Copy it to seal.key in "
+            "holdfast_secrets_dir"
+        )
     keys = dict(given)
     first = keys.pop(key_id if key_id in keys else next(iter(keys)))
     return {name: _key(value) for name, value in {key_id: first, **keys}.items()}
@@ -225,7 +253,10 @@ def main(program: t.BinaryIO) -> None:
         more["damaged"] = isinstance(exc, ArchiveError)
         report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, order.hidden(str(exc))
     except OSError as exc:
-        report.verdict, report.reason = REFUSED, order.hidden(f"this host cannot run it: {exc}. Correct that, or set holdfast_drill_host")
+        report.verdict, report.reason = (
+            REFUSED,
+            order.hidden(f"this host cannot run it: {exc}. Correct that, or set holdfast_drill_host"),
+        )
     report.total_seconds = round(time.monotonic() - began, 1)
     while source.read(CHUNK):
         pass  # Ansible would report a lost connection if it could not send everything.

@@ -4,7 +4,8 @@
 
 """The program that runs in the sandbox. It restores the snapshot, reads the data, and rehearses the upgrade.
 
-It reads an Order from standard input and prints its findings as JSON. It is the sandbox's first process, so its end stops the server.
+It reads an Order from standard input and prints its findings as JSON. It is the sandbox's first process, so its end
+stops the server.
 """
 
 from __future__ import annotations
@@ -48,8 +49,8 @@ def restored(order: Order, found: dict[str, t.Any]) -> t.Iterator[Server]:
     except RaftError:
         if AUDIT_FAILURE.search(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")):
             raise Refused(
-                "the restored server answers no request, because none of its audit devices works without a network. Enable a file "
-                "audit device beside the socket device, and save a new snapshot"
+                "the restored server answers no request, because none of its audit devices works without a network. "
+                "Enable a file audit device beside the socket device, and save a new snapshot"
             ) from None
         raise
 
@@ -65,13 +66,20 @@ def drill(order: Order, found: dict[str, t.Any]) -> None:
         try:
             found["upgrade"] = _rehearse(order, server, contents)
         except Refused as exc:
-            raise Refused(f"the snapshot is good, but the upgrade to {order.package} could not be rehearsed: {exc}") from None
+            raise Refused(
+                f"the snapshot is good, but the upgrade to {order.package} could not be rehearsed: {exc}"
+            ) from None
         except RaftError as exc:
-            raise RaftError(f"the snapshot is good, but the upgrade to {order.package} failed on it: {exc}. Do not upgrade") from None
+            raise RaftError(
+                f"the snapshot is good, but the upgrade to {order.package} failed on it: {exc}. Do not upgrade"
+            ) from None
 
 
 def _rehearse(order: Order, server: Server, before: Contents) -> dict[str, t.Any]:
-    """Start the new version on the restored data, and return its version and its additions. Raise RaftError if it loses anything."""
+    """Start the new version on the restored data, and return its version and its additions.
+
+    Raise RaftError if it loses anything.
+    """
     server.reopen(_install(order))
     after = Reader(server.api).read()
     before.check_kept_in(after)

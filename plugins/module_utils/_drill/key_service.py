@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Clients for the key services of the seals transit and awskms. They run outside the sandbox, which never gets their credentials."""
+"""Clients for the key services of the seals transit and awskms.
+
+They run outside the sandbox, which never gets their credentials.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,13 @@ UNIX = "unix://"
 TRANSIT_OVERRIDES = {name: f"TRANSIT_SEAL_{name.upper()}" for name in ("token", "mount_path", "key_name")}
 TRANSIT_OVERRIDES.update(address="TRANSIT_SEAL_ADDR", namespace="NAMESPACE")
 TRANSIT_DEFAULTS = {
-    **{"address": "ADDR", "token": "TOKEN", "tls_ca_cert": "CACERT", "tls_ca_path": "CAPATH", "tls_skip_verify": "SKIP_VERIFY"},
+    **{
+        "address": "ADDR",
+        "token": "TOKEN",
+        "tls_ca_cert": "CACERT",
+        "tls_ca_path": "CAPATH",
+        "tls_skip_verify": "SKIP_VERIFY",
+    },
     **{"tls_client_cert": "CLIENT_CERT", "tls_client_key": "CLIENT_KEY", "tls_server_name": "TLS_SERVER_NAME"},
 }
 KMS_ACTIONS = ("TrentService.Encrypt", "TrentService.Decrypt", "TrentService.DescribeKey")
@@ -52,17 +61,28 @@ class KeyService(t.Protocol):
         """Encrypt one byte."""
 
     def forward(self, path: str, action: str, body: bytes) -> Response | None:
-        """Send on a request with the X-Amz-Target `action`. Return None instead if the seal does not need such a request."""
+        """Send on a request with the X-Amz-Target `action`.
+
+        Return None instead if the seal does not need such a request.
+        """
 
 
 def key_service(kind: str, settings: Settings, given: t.Mapping[str, t.Any]) -> KeyService:
-    """Return the service of the seal `kind`, as the host's `settings` or else the inventory's seals `given` describe it."""
+    """Return the service of the seal `kind`, as the host's `settings` or else the inventory's seals `given` describe
+    it.
+    """
     if kind not in ("transit", "awskms"):
-        raise Refused(f"the sandbox can reach only the key services of the seals transit and awskms, and not that of {kind}")
+        raise Refused(
+            f"the sandbox can reach only the key services of the seals transit and awskms, and not that of {kind}"
+        )
     blocks = [block.values for block in settings.blocks("seal") if block.kind == kind]
     if not blocks and kind not in given and settings.variable("SEAL_TYPE") != kind:
         raise Refused(f"neither the configuration of this host's server nor holdfast_seal has the seal {kind}")
-    values = blocks[-1] if blocks else {name: str(value) for name, value in (given.get(kind) or {}).items() if value is not None}
+    values = (
+        blocks[-1]
+        if blocks
+        else {name: str(value) for name, value in (given.get(kind) or {}).items() if value is not None}
+    )
     return (Transit if kind == "transit" else AwsKms)(values, settings)
 
 
@@ -72,14 +92,18 @@ class Transit:
     def __init__(self, values: t.Mapping[str, str], settings: Settings) -> None:
         defaults = {name: settings.variable(variable) for name, variable in TRANSIT_DEFAULTS.items()}
         overrides = {name: settings.variable(variable) for name, variable in TRANSIT_OVERRIDES.items()}
-        self._values = {name: value for layer in (defaults, values, overrides) for name, value in layer.items() if value}
+        self._values = {
+            name: value for layer in (defaults, values, overrides) for name, value in layer.items() if value
+        }
         self._environment = settings.environment
         if missing := [name for name in ("address", "mount_path", "key_name") if name not in self._values]:
             raise Refused(f"the seal transit has no {', '.join(missing)} on this host")
 
     def seal(self, relay: str) -> dict[str, dict[str, str]]:
         kept = {name: value for name, value in self._values.items() if name in ("key_name", "key_id_prefix")}
-        return {"transit": {**kept, "address": relay, "mount_path": "transit", "token": "none", "disable_renewal": "true"}}
+        return {
+            "transit": {**kept, "address": relay, "mount_path": "transit", "token": "none", "disable_renewal": "true"}
+        }
 
     def check(self) -> None:
         _require(self._send("encrypt", b'{"plaintext": "YQ=="}'), self._values["address"])
@@ -94,7 +118,10 @@ class Transit:
 
     def _send(self, verb: str, body: bytes) -> Response:
         values = self._values
-        headers = {"X-Vault-Token": _secret(values.get("token", ""), self._environment), "X-Vault-Namespace": values.get("namespace", "")}
+        headers = {
+            "X-Vault-Token": _secret(values.get("token", ""), self._environment),
+            "X-Vault-Namespace": values.get("namespace", ""),
+        }
         path = quote(f"/v1/{values['mount_path'].strip('/')}/{verb}/{values['key_name']}")
         return _post(values["address"], path, {name: value for name, value in headers.items() if value}, body, values)
 
@@ -104,7 +131,11 @@ class AwsKms:
 
     def __init__(self, values: t.Mapping[str, str], settings: Settings) -> None:
         environment = settings.environment
-        self._key = settings.variable("AWSKMS_SEAL_KEY_ID") or values.get("kms_key_id") or environment.get("AWSKMS_WRAPPER_KEY_ID", "")
+        self._key = (
+            settings.variable("AWSKMS_SEAL_KEY_ID")
+            or values.get("kms_key_id")
+            or environment.get("AWSKMS_WRAPPER_KEY_ID", "")
+        )
         region = values.get("region") or environment.get("AWS_REGION") or environment.get("AWS_DEFAULT_REGION")
         self._region = region or aws.metadata("placement/region", environment)
         if not self._key or not self._region:
@@ -113,10 +144,20 @@ class AwsKms:
         endpoint = environment.get("AWS_KMS_ENDPOINT") or values.get("endpoint") or f"kms.{self._region}.{domain}"
         self._endpoint = endpoint if "://" in endpoint else f"https://{endpoint}"
         self._tls = {"tls_ca_cert": environment.get("AWS_CA_BUNDLE", "")}
-        self._credentials = aws.credentials({name: _secret(value, environment) for name, value in values.items()}, environment)
+        self._credentials = aws.credentials(
+            {name: _secret(value, environment) for name, value in values.items()}, environment
+        )
 
     def seal(self, relay: str) -> dict[str, dict[str, str]]:
-        return {"awskms": {"kms_key_id": self._key, "region": self._region, "endpoint": relay, "access_key": "none", "secret_key": "none"}}
+        return {
+            "awskms": {
+                "kms_key_id": self._key,
+                "region": self._region,
+                "endpoint": relay,
+                "access_key": "none",
+                "secret_key": "none",
+            }
+        }
 
     def check(self) -> None:
         self.forward("/", KMS_ACTIONS[0], json.dumps({"KeyId": self._key, "Plaintext": "YQ=="}).encode())
@@ -154,7 +195,9 @@ def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tl
     try:
         parts = urlsplit("http://localhost" if address.startswith(UNIX) else address)
         host, secure = parts.hostname or "", parts.scheme == "https"
-        with contextlib.closing(http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=TIMEOUT_S)) as connection:
+        with contextlib.closing(
+            http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=TIMEOUT_S)
+        ) as connection:
             if address.startswith(UNIX):
                 connection.sock = socket.socket(socket.AF_UNIX)
                 connection.sock.settimeout(TIMEOUT_S)
@@ -162,21 +205,31 @@ def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tl
             elif secure:
                 context = _context(tls)
                 connection.connect()
-                connection.sock = context.wrap_socket(connection.sock, server_hostname=tls.get("tls_server_name") or host)
+                connection.sock = context.wrap_socket(
+                    connection.sock, server_hostname=tls.get("tls_server_name") or host
+                )
             connection.request("POST", parts.path.rstrip("/") + path, body, {"host": parts.netloc, **headers})
             response = connection.getresponse()
             return Response(response.status, response.read())
     except (OSError, http.client.HTTPException) as exc:
         raise Refused(f"the key service at {address} cannot be reached ({exc})") from None
     except ValueError:  # Its message would quote the token.
-        raise Refused(f"no request can be sent to the key service at {address}, because the address or the token is invalid") from None
+        raise Refused(
+            f"no request can be sent to the key service at {address}, because the address or the token is invalid"
+        ) from None
 
 
 def _context(tls: t.Mapping[str, str]) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
     folder = tls.get("tls_ca_path")
-    files = [tls["tls_ca_cert"]] if tls.get("tls_ca_cert") else [entry.path for entry in os.scandir(folder)] if folder else []
+    files = (
+        [tls["tls_ca_cert"]]
+        if tls.get("tls_ca_cert")
+        else [entry.path for entry in os.scandir(folder)]
+        if folder
+        else []
+    )
     for file in files:
         context.load_verify_locations(file)
     if not files:

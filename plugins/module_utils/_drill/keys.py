@@ -19,7 +19,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser impor
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound, RaftError
 
 SAMPLE = base64.b64encode(b"drill sample").decode()  # It has the size of a nonce.
-SSH_KEY = "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0\x20\x58" + b"\x66" * 31).decode()  # The curve's base point.
+# The curve's base point.
+SSH_KEY = "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0\x20\x58" + b"\x66" * 31).decode()
 PUBLIC_ONLY = "private part"  # In the error of a transit key that was imported without its private half.
 
 
@@ -39,7 +40,10 @@ class Proof(t.NamedTuple):
 
 
 class KeyTrial:
-    """A trial of keys with a root token. `used` names those that work, and `proofs` can be repeated after an upgrade."""
+    """A trial of keys with a root token.
+
+    `used` names those that work, and `proofs` can be repeated after an upgrade.
+    """
 
     def __init__(self, api: Api) -> None:
         self._api, self._browser = api, Browser(api)
@@ -68,13 +72,20 @@ class KeyTrial:
             raise
 
     def _pki(self, mount: str, reference: str) -> None:
-        """Sign a CSR with an issuer's key. Unlike a certificate, that also works if the issuer is expired, revoked or restricted."""
+        """Sign a CSR with an issuer's key.
+
+        Unlike a certificate, that also works if the issuer is expired, revoked or restricted.
+        """
         issuer = self._browser.get(f"{mount}issuer/{reference}")
         name = f"the key of {mount}issuer/{issuer.get('issuer_name') or reference}"
         if not issuer.get("key_id"):
             return
         with _using(name):
-            csr = _post(self._api, f"{mount}intermediate/generate/existing", {"key_ref": issuer["key_id"], "common_name": "drill"})["csr"]
+            csr = _post(
+                self._api,
+                f"{mount}intermediate/generate/existing",
+                {"key_ref": issuer["key_id"], "common_name": "drill"},
+            )["csr"]
             if _public_key(_der(csr)) not in _der(issuer["certificate"]):
                 raise RaftError(f"{name} does not belong to its certificate")
         self.used.add(name)
@@ -88,15 +99,23 @@ class KeyTrial:
             if not issuer and (exc.says("configured") or exc.says("no default issuer")):
                 return
             raise
-        settings = {"key_type": "ca", "allow_user_certificates": True, "allowed_users": "*", **({"issuer_ref": issuer} if issuer else {})}
+        settings = {
+            "key_type": "ca",
+            "allow_user_certificates": True,
+            "allowed_users": "*",
+            **({"issuer_ref": issuer} if issuer else {}),
+        }
         with _using(f"the key of {path}"):
             _post(self._api, f"{mount}roles/{role}", settings)
-            signed = _post(self._api, f"{mount}sign/{role}", {"public_key": SSH_KEY, "valid_principals": "drill"})["signed_key"]
+            signed = _post(self._api, f"{mount}sign/{role}", {"public_key": SSH_KEY, "valid_principals": "drill"})[
+                "signed_key"
+            ]
             self._api.request("DELETE", _kv.quoted(f"{mount}roles/{role}"))
             key, certificate = (base64.b64decode(text.split()[1]) for text in (public, signed))
         if key not in certificate:
             raise RaftError(f"the key of {path} does not belong to its public key")
-        fingerprint = base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")  # An upgrade can change the path.
+        # An upgrade can change the path.
+        fingerprint = base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")
         self.used.add(f"the key SHA256:{fingerprint} of {mount}")
 
     def _transit(self, mount: str, key: str) -> None:
@@ -127,7 +146,8 @@ class KeyTrial:
         shared = {"context": SAMPLE} if about.get("derived") else {}
         if about.get("convergent_encryption_version") == 1:
             shared["nonce"] = SAMPLE
-        # An imported RSA key may be only public. Vault then refuses to sign, but drops the connection if it has to decrypt.
+        # An imported RSA key may be only public. Vault then refuses to sign, but drops the connection if it has to
+        # decrypt.
         if about.get("supports_encryption") and not (about.get("imported_key") and about.get("supports_signing")):
             found = _post(self._api, f"{mount}encrypt/{key}", {**shared, "plaintext": SAMPLE, "key_version": version})
             return "decrypt", {**shared, "ciphertext": found["ciphertext"]}
@@ -142,13 +162,20 @@ def _using(name: str) -> t.Iterator[None]:
     try:
         yield
     except ApiError as exc:
-        raise RaftError(f"{name} cannot be used (status {exc.status}: {'; '.join(exc.errors) or 'no reason given'})") from None
+        raise RaftError(
+            f"{name} cannot be used (status {exc.status}: {'; '.join(exc.errors) or 'no reason given'})"
+        ) from None
     except (LookupError, ValueError):
         raise RaftError(f"{name} cannot be used: the server's response is malformed") from None
 
 
 def _post(api: Api, path: str, body: Body) -> Body:
-    return _kv.retry(lambda: api.request("POST", _kv.quoted(path), body), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]).get("data") or {}
+    return (
+        _kv.retry(
+            lambda: api.request("POST", _kv.quoted(path), body), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]
+        ).get("data")
+        or {}
+    )
 
 
 def _der(pem: str) -> bytes:
@@ -156,7 +183,9 @@ def _der(pem: str) -> bytes:
 
 
 def _public_key(csr: bytes) -> bytes:
-    """Return the public key in a CSR (RFC 2986): the request's first part has it third, after the name of its algorithm."""
+    """Return the public key in a CSR (RFC 2986): the request's first part has it third, after the name of its
+    algorithm.
+    """
     for index in (0, 0, 2, 1):
         csr = list(_elements(csr))[index]
     return csr

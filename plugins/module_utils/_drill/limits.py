@@ -12,10 +12,16 @@ import signal
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 
 # A shell and bubblewrap report a signal as 128 plus its number. 126 and 127 mean that a program cannot be run.
-STATUSES = {126, 127, *(status for number in (signal.SIGKILL, signal.SIGSYS, signal.SIGXCPU) for status in (-number, 128 + number))}
+STATUSES = {
+    126,
+    127,
+    *(status for number in (signal.SIGKILL, signal.SIGSYS, signal.SIGXCPU) for status in (-number, 128 + number)),
+}
 MESSAGES = re.compile(
-    "no space left on device|cannot allocate memory|out of memory|MemoryError|too many open files|file too large|PermissionError"
-    "|operation not permitted|read-only file system|can't start new thread|failed to create new OS thread|pthread_create failed",
+    "no space left on device|cannot allocate memory|out of memory|MemoryError|too many open files|file too "
+    "large|PermissionError"
+    "|operation not permitted|read-only file system|can't start new thread|failed to create new OS "
+    "thread|pthread_create failed",
     re.IGNORECASE,
 )
 
@@ -23,7 +29,9 @@ MESSAGES = re.compile(
 def judged(message: str, status: int | None = None) -> RaftError:
     """Return the error for a program's failure: Refused if its message or exit status shows a limit of the host."""
     if status in STATUSES or MESSAGES.search(message):
-        return Refused(f"{message}. This is a limit of the host, not a fault of the snapshot. Lift it, or set holdfast_drill_host")
+        return Refused(
+            f"{message}. This is a limit of the host, not a fault of the snapshot. Lift it, or set holdfast_drill_host"
+        )
     return RaftError(message)
 
 

@@ -18,17 +18,25 @@ BASE = 384 * MIB  # For a server with little data.
 STATE_FACTOR = 8  # The server's memory and its files, which are in memory too, as a multiple of the snapshot's state.
 UNPACKED = 512 * MIB  # For a new version. Vault's executable is the largest.
 RESERVE = 64 * MIB  # A running drill is stopped when less than this is left.
-# The files with the limits and the usage of a control group, by the controller's name in /proc/self/cgroup. It is empty in version 2.
-GROUP_FILES = {"": (("memory.max", "memory.high"), "memory.current"), "memory": (("memory.limit_in_bytes",), "memory.usage_in_bytes")}
+# The files with the limits and the usage of a control group, by the controller's name in /proc/self/cgroup. It is empty
+# in version 2.
+GROUP_FILES = {
+    "": (("memory.max", "memory.high"), "memory.current"),
+    "memory": (("memory.limit_in_bytes",), "memory.usage_in_bytes"),
+}
 
 
 def needed(state: int, package: int) -> int:
-    """Return the bytes that a drill needs, given the sizes of the snapshot's state and of the new version's file, if there is one."""
+    """Return the bytes that a drill needs, given the sizes of the snapshot's state and of the new version's file, if
+    there is one.
+    """
     return BASE + STATE_FACTOR * state + (package + UNPACKED if package else 0)
 
 
 def available(root: pathlib.Path = pathlib.Path("/")) -> int:
-    """Return the bytes that this process can still use without swap, within the limits of its control group and of those above it."""
+    """Return the bytes that this process can still use without swap, within the limits of its control group and of
+    those above it.
+    """
     free = _numbers(root / "proc/meminfo")["MemAvailable"] * 1024
     return max(0, min([free, *_free_in_groups(root)]))
 
@@ -38,8 +46,8 @@ def check(state: int, package: int, taken: int = 0) -> None:
     wanted, free = needed(state, package), available() + taken
     if wanted > free:
         raise Refused(
-            f"the drill needs about {wanted // MIB} MiB of memory, and only {free // MIB} MiB are available on this host and in the "
-            "login's control group. Add memory, or name another host in holdfast_drill_host"
+            f"the drill needs about {wanted // MIB} MiB of memory, and only {free // MIB} MiB are available on this "
+            "host and in the login's control group. Add memory, or name another host in holdfast_drill_host"
         )
 
 

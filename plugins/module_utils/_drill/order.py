@@ -2,7 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The description of one drill, which the controller sends to the host, and the host to the sandbox, on standard input."""
+"""The description of one drill, which the controller sends to the host, and the host to the sandbox, on standard
+input.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,8 @@ class Order:
 
     - `product`, `program`: the name of the host's server, and the path of its executable.
     - `places`: the files and directories that the executable and Python need.
-    - `schedule`: the fields of the `Schedule` whose target has the snapshot. If it is None, the controller sends the file.
+    - `schedule`: the fields of the `Schedule` whose target has the snapshot. If it is None, the controller sends the
+      file.
     - `snapshot`: the name of that file, or else what to choose at the target, as for `choice.choose`.
     - `before`: if it is not 0, only snapshots from before this Unix time are chosen.
     - `running`: the ID of the running cluster, if it is known.
@@ -27,8 +30,10 @@ class Order:
     - `python`: the interpreter with which to install a holdfast archive.
     - `sizes`: the sizes of the `snapshot` and the `package` that follow the order on standard input, in that sequence.
     - `seal_keys`: the static seal keys by their IDs, the current one first.
-    - `seal`: the inventory's seals by type. In the sandbox, it is the seal that uses the relay, and `relay` is the relay's channel.
-    - `unit`, `files`: the server's systemd unit, if it has one, and its configuration files. Their seal counts before that in `seal`.
+    - `seal`: the inventory's seals by type. In the sandbox, it is the seal that uses the relay, and `relay` is the
+      relay's channel.
+    - `unit`, `files`: the server's systemd unit, if it has one, and its configuration files. Their seal counts before
+      that in `seal`.
     - `key_error`: the reason why the controller could not read the keys, if it could not.
     - `inside`: the module below module_utils whose `main` runs in the sandbox. `task` has its own arguments.
     """

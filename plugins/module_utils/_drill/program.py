@@ -22,7 +22,8 @@ PROGRAMS = {kind.program for kind in KINDS.values()}
 # Prints the files and directories that a Python interpreter needs.
 PLACES_SCRIPT = """
 import json, os, sys
-homes = [os.path.join(home, part) for home in (sys.prefix, sys.base_prefix) for part in ("bin", "lib", "lib64", "pyvenv.cfg")]
+parts = ("bin", "lib", "lib64", "pyvenv.cfg")
+homes = [os.path.join(home, part) for home in (sys.prefix, sys.base_prefix) for part in parts]
 print(json.dumps([sys.executable, *homes, *sys.path]))
 """
 
@@ -40,8 +41,8 @@ def executable(server: Installation) -> str:
         if os.path.isabs(path) and os.path.basename(path) in PROGRAMS and os.access(path, os.X_OK):
             return os.path.realpath(path)
     raise Refused(
-        f"this host has no program of holdfast, OpenBao or Vault{f' at {server.program}' if server.program else ''}. Run the playbook "
-        "build, correct holdfast_service, or name another host in holdfast_drill_host"
+        f"this host has no program of holdfast, OpenBao or Vault{f' at {server.program}' if server.program else ''}. "
+        "Run the playbook build, correct holdfast_service, or name another host in holdfast_drill_host"
     )
 
 
@@ -52,12 +53,17 @@ def product(module: AnsibleModule, program: str) -> tuple[Product, str]:
     _status, output, error = module.run_command([program, "version"], environ_update=quiet)
     found = re.search(r"(?m)^(\w+) v(\d\S+)", output)
     if not found or found[1] not in KINDS:
-        raise Refused(f"{program} does not tell its version: {' '.join((error or output).split())[-200:]}. Repair the installation")
+        raise Refused(
+            f"{program} does not tell its version: {' '.join((error or output).split())[-200:]}. Repair the "
+            "installation"
+        )
     return KINDS[found[1]], found[2]
 
 
 def places(module: AnsibleModule, program: str, *pythons: str) -> list[str]:
-    """Return the files and directories that `program` and the interpreters `pythons` need, besides the system's libraries."""
+    """Return the files and directories that `program` and the interpreters `pythons` need, besides the system's
+    libraries.
+    """
     with open(program, "rb") as stream:  # A long interpreter path is on the second line.
         script = re.match(rb"#!(?:/bin/sh\n'''exec' [\"']?)?(/[^\"\n]*/python[\d.]*)", stream.read(4096))
     found = [program]

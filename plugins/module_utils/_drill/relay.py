@@ -2,9 +2,12 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The only way out of a sandbox: a relay that passes a seal's requests on to its key service, and no others. See decision 43.
+"""The only way out of a sandbox: a relay that passes a seal's requests on to its key service, and no others.
 
-The sandbox listens on its own loopback interface, and hands that socket to the program outside, which accepts the connections.
+See decision 43.
+
+The sandbox listens on its own loopback interface, and hands that socket to the program outside, which accepts the
+connections.
 """
 
 from __future__ import annotations
@@ -33,7 +36,10 @@ def listen(channel: int) -> None:
 
 
 class Relay:
-    """A relay to `service`. The sandbox must inherit the open file `channel`. `failure` is the last reason why the service failed."""
+    """A relay to `service`.
+
+    The sandbox must inherit the open file `channel`. `failure` is the last reason why the service failed.
+    """
 
     def __init__(self, service: KeyService) -> None:
         self._service, self.failure = service, ""
@@ -68,7 +74,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         action, size = self.headers.get("X-Amz-Target", ""), int(self.headers.get("Content-Length") or 0)
         relay = t.cast(Relay, self.server)
-        status, body = relay.respond(self.path, action, self.rfile.read(size)) if 0 <= size <= MAX_BODY_BYTES else DENIED
+        status, body = (
+            relay.respond(self.path, action, self.rfile.read(size)) if 0 <= size <= MAX_BODY_BYTES else DENIED
+        )
         self.send_response(status)
         self.send_header("Content-Type", KMS_TYPE if action else "application/json")
         self.send_header("Content-Length", str(len(body)))

@@ -15,7 +15,10 @@ VERDICTS = {PASSED: "passed", ARCHIVE_ONLY: "verified only the archive", FAILED:
 
 @dataclasses.dataclass
 class Report:
-    """The result of a drill. The documentation of the module raft_drill describes the fields. One that is not known yet is empty."""
+    """The result of a drill.
+
+    The documentation of the module raft_drill describes the fields. One that is not known yet is empty.
+    """
 
     verdict: str = FAILED
     reason: str = ""
@@ -53,7 +56,9 @@ class Report:
         if self.recovery_seconds is not None:
             lines.append(f"time to recover: {self.recovery_seconds} s, with {self.product} {self.version}")
         if self.counts:
-            lines.append("read: " + ", ".join(f"{kind.replace('_', ' ')} {number}" for kind, number in self.counts.items()))
+            lines.append(
+                "read: " + ", ".join(f"{kind.replace('_', ' ')} {number}" for kind, number in self.counts.items())
+            )
         if self.upgrade:
             added = f", and adds {', '.join(self.upgrade['added'])}" if self.upgrade["added"] else ""
             lines.append(f"upgrade: {self.product} {self.upgrade['version']} reads the same secrets{added}")
@@ -62,5 +67,7 @@ class Report:
 
 def duration(seconds: int) -> str:
     """Return a duration in the largest unit of which it has at least two."""
-    size, unit = next(((size, unit) for size, unit in ((86400, "days"), (3600, "h"), (60, "min")) if seconds >= 2 * size), (1, "s"))
+    size, unit = next(
+        ((size, unit) for size, unit in ((86400, "days"), (3600, "h"), (60, "min")) if seconds >= 2 * size), (1, "s")
+    )
     return f"{seconds // size} {unit}"

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The bubblewrap sandbox of a drill. It has no network, its files are in memory, and it sees only the host's programs and libraries."""
+"""The bubblewrap sandbox of a drill.
+
+It has no network, its files are in memory, and it sees only the host's programs and libraries.
+"""
 
 from __future__ import annotations
 
@@ -21,14 +24,27 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 HOME = "/.drill"
 PROGRAM, SNAPSHOT, SERVER = "drill.pyz", "snapshot", "server"
 # Not all of /usr, because software in /usr/local may keep its data and sockets there.
-SYSTEM = ("/bin", "/lib", "/lib64", "/usr/bin", "/usr/lib", "/usr/lib64", "/usr/share/zoneinfo", "/etc/alternatives", "/etc/ld.so.cache")
+SYSTEM = (
+    "/bin",
+    "/lib",
+    "/lib64",
+    "/usr/bin",
+    "/usr/lib",
+    "/usr/lib64",
+    "/usr/share/zoneinfo",
+    "/etc/alternatives",
+    "/etc/ld.so.cache",
+)
 ISOLATION = ("--unshare-all", "--die-with-parent", "--as-pid-1", "--new-session", "--cap-drop", "ALL")
 START = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__.rsplit('.', 2)[0]}.%s import main; main()"
 POLL_S = 0.25
 
 
 def command(places: t.Sequence[str], files: t.Mapping[str, int]) -> list[str]:
-    """Return the beginning of a command that runs in the sandbox. `files` maps names in its home directory to open files to copy there."""
+    """Return the beginning of a command that runs in the sandbox.
+
+    `files` maps names in its home directory to open files to copy there.
+    """
     words = ["bwrap", *ISOLATION, "--dev", "/dev", "--dir", "/tmp", "--dir", HOME, "--chdir", HOME]
     bound: list[str] = []
     for place in sorted({*SYSTEM, *places}):
@@ -41,7 +57,10 @@ def command(places: t.Sequence[str], files: t.Mapping[str, int]) -> list[str]:
 
 
 def can_execute(program: str) -> bool:
-    """Return whether the sandbox can run a program of the host. It has no capabilities, so file modes apply even to root."""
+    """Return whether the sandbox can run a program of the host.
+
+    It has no capabilities, so file modes apply even to root.
+    """
     groups, path = {os.getegid(), *os.getgroups()}, pathlib.Path(program)
     return all(
         status.st_mode & (0o100 if status.st_uid == os.geteuid() else 0o010 if status.st_gid in groups else 0o001)
@@ -71,7 +90,9 @@ def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
             process.kill()
     reason = "".join(errors.decode("utf-8", "replace").strip().splitlines()[-1:])
     if reason.startswith("bwrap:"):
-        raise Refused(f"the sandbox cannot be created ({reason}). Run the drill as root, or allow user namespaces on this host")
+        raise Refused(
+            f"the sandbox cannot be created ({reason}). Run the drill as root, or allow user namespaces on this host"
+        )
     if process.returncode:
         raise limits.early_end("the sandbox", process.returncode, reason)
     return dict(json.loads(output))
@@ -86,5 +107,9 @@ def _wait(process: subprocess.Popen[bytes], order: Order) -> tuple[bytes, bytes]
         except subprocess.TimeoutExpired:
             unsent = None
         if memory.available() < memory.RESERVE:
-            raise Refused("the drill was stopped, because the host ran short of memory. Add memory, or set holdfast_drill_host")
-    raise RaftError(f"the drill was stopped after {order.timeout} s. If the data needs longer, raise holdfast_restore_timeout")
+            raise Refused(
+                "the drill was stopped, because the host ran short of memory. Add memory, or set holdfast_drill_host"
+            )
+    raise RaftError(
+        f"the drill was stopped after {order.timeout} s. If the data needs longer, raise holdfast_restore_timeout"
+    )

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The rules for which stored snapshot a drill takes, and for when that is not the backup that the operator needs. No I/O."""
+"""The rules for which stored snapshot a drill takes, and for when that is not the backup that the operator needs.
+
+No I/O.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,10 @@ VARIABLE = "holdfast_drill_from"
 
 
 class Selection(t.NamedTuple):
-    """A snapshot and its size. `others` has the size of the newest snapshot of each other cluster with this name, by file name."""
+    """A snapshot and its size.
+
+    `others` has the size of the newest snapshot of each other cluster with this name, by file name.
+    """
 
     name: SnapshotName
     size: int
@@ -27,11 +33,22 @@ class Selection(t.NamedTuple):
     older: t.Sequence[str] = ()  # Otherwise the earlier snapshots of the same cluster, newest first.
 
     @classmethod
-    def of(cls, files: t.Mapping[str, int], place: str, cluster: str, wanted: str, running: str, now: float, before: int = 0) -> Selection:
-        """Choose among `files`, which maps names to sizes. Unless `wanted` says otherwise, take the running cluster's newest.
+    def of(
+        cls,
+        files: t.Mapping[str, int],
+        place: str,
+        cluster: str,
+        wanted: str,
+        running: str,
+        now: float,
+        before: int = 0,
+    ) -> Selection:
+        """Choose among `files`, which maps names to sizes.
 
-        With `before`, take the newest from before that Unix time. Raise RaftError if there is no such snapshot, or several clusters come
-        into question.
+        Unless `wanted` says otherwise, take the running cluster's newest.
+
+        With `before`, take the newest from before that Unix time. Raise RaftError if there is no such snapshot, or
+        several clusters come into question.
         """
         is_latest = wanted in ("", choice.LATEST)
         stored = names.complete(files, cluster, now)
@@ -40,7 +57,9 @@ class Selection(t.NamedTuple):
         except Refused as exc:
             advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
-        own = [] if wanted == name.file else [other for other in reversed(stored) if other.cluster_id == name.cluster_id]
+        own = (
+            [] if wanted == name.file else [other for other in reversed(stored) if other.cluster_id == name.cluster_id]
+        )
         if before and own:
             if own[-1].time >= before:
                 raise RaftError(f"{place} has no snapshot from before that time. The oldest is {own[-1].file}")
@@ -62,22 +81,25 @@ class Selection(t.NamedTuple):
         for file, size in self.others.items():
             if size > (self.size if secrets == 0 else 2 * self.size):
                 raise RaftError(
-                    f"{self.name.file} seems to be from a rebuilt, empty cluster, because {file} of another cluster with this name "
-                    f"has more data. Restore that one. If the running cluster is the right one, set {VARIABLE} to {self.name.cluster_id}"
+                    f"{self.name.file} seems to be from a rebuilt, empty cluster, because {file} of another cluster "
+                    "with this name has more data. Restore that one. If the running cluster is the right one, set "
+                    f"{VARIABLE} to {self.name.cluster_id}"
                 )
 
     def check_schedule(self, every: int, begun: int | None, now: float) -> None:
         """Raise RaftError if a scheduled snapshot is overdue, or has older data than its name says.
 
-        `every` is the schedule's interval. `begun` is the time in the job's record inside the snapshot, if that could be read.
+        `every` is the schedule's interval. `begun` is the time in the job's record inside the snapshot, if that could
+        be read.
         """
         if not self.is_named and now - self.name.time > OVERDUE_INTERVALS * every:
             raise RaftError(
-                f"the newest snapshot is overdue: it is {duration(int(now) - self.name.time)} old, and one is due every "
-                f"{duration(every)}. Run the playbook status for the cause"
+                f"the newest snapshot is overdue: it is {duration(int(now) - self.name.time)} old, and one is due "
+                f"every {duration(every)}. Run the playbook status for the cause"
             )
         if begun not in (None, self.name.time):
             raise RaftError(
-                f"{self.name.file} lacks the record that the job writes just before a snapshot, so its data may be older than its name "
-                "says. Either the file was renamed, or the cluster refused writes at that time. Run the playbook status"
+                f"{self.name.file} lacks the record that the job writes just before a snapshot, so its data may be "
+                "older than its name says. Either the file was renamed, or the cluster refused writes at that time. "
+                "Run the playbook status"
             )

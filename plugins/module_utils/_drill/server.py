@@ -21,7 +21,14 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import limits
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    RaftError,
+    Refused,
+    Sealed,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.log import errors_in
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, VAULT
 
@@ -31,7 +38,8 @@ WAIT_S = 120  # For a server to start or to become active, plus a second for eac
 STOP_WAIT_S = 15
 AUDIT_FILE = re.compile(r'unable to open \\*"(.+?)\\*" for writing.*permission denied')
 KEY_ADVICE = (
-    "It is from another cluster or from before a rekey, or the stored keys are wrong. Give its keys in holdfast_restore_shares_file"
+    "It is from another cluster or from before a rekey, or the stored keys are wrong. Give its keys in "
+    "holdfast_restore_shares_file"
 )
 
 
@@ -57,7 +65,9 @@ def configuration(order: Order) -> dict[str, t.Any]:
     if order.relay:
         settings["seal"] = order.seal
     for name, key_id in zip(("current_key", "previous_key"), order.seal_keys):
-        settings.setdefault("seal", {"static": {}})["static"].update({name: f"env://{name.upper()}", f"{name}_id": key_id})
+        settings.setdefault("seal", {"static": {}})["static"].update(
+            {name: f"env://{name.upper()}", f"{name}_id": key_id}
+        )
     return settings
 
 
@@ -91,7 +101,9 @@ class Server:
         temporary = dataclasses.replace(self.api, token=keys["root_token"])
         self._upload(temporary)
         os.unlink(self._snapshot)
-        self._until(lambda: self._new_audit_files() or self.status["sealed"] or _rejects(temporary), "finish the restore")
+        self._until(
+            lambda: self._new_audit_files() or self.status["sealed"] or _rejects(temporary), "finish the restore"
+        )
         self.reopen(self._order.program)  # Only a restart makes the server read the snapshot's number of unseal keys.
         self.api = dataclasses.replace(self.api, token=self._root_token())
 
@@ -114,10 +126,12 @@ class Server:
     def _new_audit_files(self) -> set[str]:
         """Return the audit logs that the server could not open, and whose directories have not been created yet.
 
-        OpenBao and Vault create missing directories with mode 0600, and then cannot enter them. The paths are encrypted in the snapshot,
-        so only the server's log tells them.
+        OpenBao and Vault create missing directories with mode 0600, and then cannot enter them. The paths are encrypted
+        in the snapshot, so only the server's log tells them.
         """
-        return set(AUDIT_FILE.findall(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace"))) - self._audit_files
+        return (
+            set(AUDIT_FILE.findall(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace"))) - self._audit_files
+        )
 
     def _start(self, program: str) -> None:
         keys = dict(zip(("CURRENT_KEY", "PREVIOUS_KEY"), self._order.seal_keys.values()))
@@ -155,11 +169,13 @@ class Server:
             raise limits.judged(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
         except ApiError as exc:
             if self._order.relay and exc.says("could not verify hash file"):
-                raise RaftError("the key service cannot decrypt the snapshot. It is from another cluster, or its key is lost") from None
+                raise RaftError(
+                    "the key service cannot decrypt the snapshot. It is from another cluster, or its key is lost"
+                ) from None
             if self._order.seal_keys and exc.says("could not verify hash file"):
                 raise RaftError(
-                    "the seal key does not open the snapshot. It is from another cluster or from before a rotation, or the stored key is "
-                    "wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"
+                    "the seal key does not open the snapshot. It is from another cluster or from before a rotation, or "
+                    "the stored key is wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"
                 ) from None
             reason = "; ".join(exc.errors)[:300] or "no reason given"
             raise limits.judged(f"the server rejected the snapshot with status {exc.status}: {reason}") from None
@@ -169,13 +185,19 @@ class Server:
         kind = "recovery" if self._order.unseals_itself else "unseal"
         try:
             for share in self._order.shares:
-                progress = self.api.request("PUT", "sys/generate-root/update", {"key": share, "nonce": attempt["nonce"]})
+                progress = self.api.request(
+                    "PUT", "sys/generate-root/update", {"key": share, "nonce": attempt["nonce"]}
+                )
                 if progress.get("encoded_token"):
                     encoded = base64.b64decode(progress["encoded_token"] + "==")
                     return bytes(one ^ other for one, other in zip(encoded, attempt["otp"].encode())).decode()
         except ApiError as exc:
-            raise RaftError(f"the {kind} keys give no root token for the snapshot ({'; '.join(exc.errors)}). {KEY_ADVICE}") from None
-        raise RaftError(f"the snapshot needs {attempt['required']} {kind} keys, and there are only {len(self._order.shares)}")
+            raise RaftError(
+                f"the {kind} keys give no root token for the snapshot ({'; '.join(exc.errors)}). {KEY_ADVICE}"
+            ) from None
+        raise RaftError(
+            f"the snapshot needs {attempt['required']} {kind} keys, and there are only {len(self._order.shares)}"
+        )
 
     def _until(self, condition: t.Callable[[], object], goal: str) -> None:
         deadline = time.monotonic() + self._patience
@@ -185,7 +207,9 @@ class Server:
                     return
             if self._process and self._process.poll() is not None:
                 status = self._process.returncode
-                raise limits.judged(f"the server ended with status {status} before it could {goal}. {self._last_error()}", status)
+                raise limits.judged(
+                    f"the server ended with status {status} before it could {goal}. {self._last_error()}", status
+                )
             time.sleep(0.1)
         raise limits.judged(f"the server did not {goal} within {self._patience} s. {self._last_error()}")
 

@@ -16,7 +16,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.entries impo
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary
 from ansible_collections.holdfast.raft.plugins.module_utils._export.reading import Export
 
-FIRST_LINE = "# Written by the playbook export_config, which replaces this file only if nobody has edited it. Checksum: "
+FIRST_LINE = (
+    "# Written by the playbook export_config, which replaces this file only if nobody has edited it. Checksum: "
+)
 TEMPLATE = re.compile(r"\{[{%#]")
 
 
@@ -28,10 +30,17 @@ def render(export: Export) -> str:
         *(f"  {line}" if line else "" for line in _lines(export.entries)),
     ]
     if export.incomplete:
-        lines += ["", "# These entries need a secret. To manage one, remove its comment signs and give the secret a value."]
+        lines += [
+            "",
+            "# These entries need a secret. To manage one, remove its comment signs and give the secret a value.",
+        ]
         lines += [f"  # {line}".rstrip() for line in _lines(export.incomplete)]
     if export.left_out:
-        lines += ["", "# Left out:", *(f"# - {' '.join(path.split())}: {reason}" for path, reason in export.left_out.items())]
+        lines += [
+            "",
+            "# Left out:",
+            *(f"# - {' '.join(path.split())}: {reason}" for path, reason in export.left_out.items()),
+        ]
     body = "\n".join(lines) + "\n"
     return f"{FIRST_LINE}{_checksum(body)}\n{body}"
 
@@ -47,7 +56,9 @@ def _checksum(body: str) -> str:
 
 
 def _lines(entries: t.Sequence[Entry]) -> list[str]:
-    """Return entries as YAML, with texts of several lines as blocks, and with templates marked so that Ansible leaves them alone."""
+    """Return entries as YAML, with texts of several lines as blocks, and with templates marked so that Ansible leaves
+    them alone.
+    """
     try:
         import yaml
     except ImportError:
@@ -58,7 +69,8 @@ def _lines(entries: t.Sequence[Entry]) -> list[str]:
             return True
 
         def choose_scalar_style(self) -> t.Any:
-            text = t.cast(t.Any, self.event).value  # PyYAML would quote a policy for one tab, or one space at the end of a line.
+            # PyYAML would quote a policy for one tab, or one space at the end of a line.
+            text = t.cast(t.Any, self.event).value
             fits = (
                 re.fullmatch(r"\n*[^\t\n].*\n(?<!\n\n)|\n*[^\t\n].*\n.*[^\n]", text, re.DOTALL)
                 and re.sub(r"[\t\n]", "", text).isprintable()
@@ -72,5 +84,11 @@ def _lines(entries: t.Sequence[Entry]) -> list[str]:
 
     Dumper.add_representer(str, represent_text)
     Dumper.add_representer(decimal.Decimal, lambda dumper, number: dumper.represent_float(float(number)))
-    given = [{name: value for name, value in entry.as_given().items() if value and name != "state"} for entry in entries]
-    return str(yaml.dump(given, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=1_000_000)).split("\n")[:-1] if given else []
+    given = [
+        {name: value for name, value in entry.as_given().items() if value and name != "state"} for entry in entries
+    ]
+    return (
+        str(yaml.dump(given, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=1_000_000)).split("\n")[:-1]
+        if given
+        else []
+    )

@@ -22,11 +22,16 @@ SETTINGS = ("policies", "metadata", "disabled")
 
 
 def read(reader: Reader, table: Table, left_out: dict[str, str]) -> list[Entry]:
-    """Return the entries of the entities and groups, with members before their groups. Add all omissions to `left_out`."""
+    """Return the entries of the entities and groups, with members before their groups.
+
+    Add all omissions to `left_out`.
+    """
     if reader.is_earlier_holdfast:
         return []
     entities, groups = (_all(reader, kind) for kind in ("entity", "group"))
-    members = {one for group in groups.values() if group["type"] != "external" for one in group.get("member_entity_ids") or ()}
+    members = {
+        one for group in groups.values() if group["type"] != "external" for one in group.get("member_entity_ids") or ()
+    }
     chosen = [
         entity
         for entity in entities.values()
@@ -35,18 +40,26 @@ def read(reader: Reader, table: Table, left_out: dict[str, str]) -> list[Entry]:
     if count := len(entities) - len(chosen):
         left_out["identity/entity"] = f"{count} without a name or setting of their own, which logins create again"
     entries = [_entry("entity", entity, {}, table, left_out) for entity in chosen]
-    inner = {key: [one for one in group.get("member_group_ids") or () if one in groups] for key, group in groups.items()}
+    inner = {
+        key: [one for one in group.get("member_group_ids") or () if one in groups] for key, group in groups.items()
+    }
     for key in graphlib.TopologicalSorter(inner).static_order():
         group = groups[key]
         named = {
-            "member_entities": sorted(entities[one]["name"] for one in group.get("member_entity_ids") or () if one in entities),
+            "member_entities": sorted(
+                entities[one]["name"] for one in group.get("member_entity_ids") or () if one in entities
+            ),
             "member_groups": sorted(groups[one]["name"] for one in inner[key]),
         }
-        for field in [field for field, names in named.items() if not all(is_path(f"identity/{name}") for name in names)]:
+        for field in [
+            field for field, names in named.items() if not all(is_path(f"identity/{name}") for name in names)
+        ]:
             if group["type"] != "external":  # A list of only the others would remove these.
                 left_out[f"identity/group/name/{group['name']} ({field})"] = "no entry can name one of them"
             del named[field]
-        entries.append(_entry("group", group, {"type": "external"} if group["type"] == "external" else named, table, left_out))
+        entries.append(
+            _entry("group", group, {"type": "external"} if group["type"] == "external" else named, table, left_out)
+        )
     return entries
 
 
@@ -67,8 +80,11 @@ def _entry(kind: str, principal: Fields, more: Fields, table: Table, left_out: d
     path, stored = f"identity/{kind}/name/{principal['name']}", identity.stored_aliases(principal)
     aliases = {identity.mount_of(alias): alias["name"] for alias in stored}
     types: list[t.Any] = [table.get(f"auth/{mount}/", {}).get("type") for mount in aliases]
-    if "approle" in types or None in types or len(aliases) < len(stored):  # A list of only the others would delete these.
-        left_out[f"{path} (its aliases)"] = "one is a role ID, belongs to no auth method, or shares its auth method with another"
+    # A list of only the others would delete these.
+    if "approle" in types or None in types or len(aliases) < len(stored):
+        left_out[f"{path} (its aliases)"] = (
+            "one is a role ID, belongs to no auth method, or shares its auth method with another"
+        )
         aliases = {}
     elif any(alias.get("custom_metadata") for alias in stored):
         left_out[f"{path} (the custom_metadata of its aliases)"] = "an entry cannot declare it"

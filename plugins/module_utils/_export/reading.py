@@ -13,7 +13,15 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record as snapshots
-from ansible_collections.holdfast.raft.plugins.module_utils._config import accessors, mounts, objects, passwords, pruning, record, values
+from ansible_collections.holdfast.raft.plugins.module_utils._config import (
+    accessors,
+    mounts,
+    objects,
+    passwords,
+    pruning,
+    record,
+    values,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Entry, Fields, texts_in
 from ansible_collections.holdfast.raft.plugins.module_utils._export import principals, tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import inventory, schema
@@ -28,7 +36,10 @@ POLICY_SETTINGS = ("cas_required", "allow_slashes_in_identity_templates", "allow
 
 @dataclasses.dataclass
 class Export:
-    """A cluster's configuration. `incomplete` has the entries that need a secret, whose field is in `write_only` without a value."""
+    """A cluster's configuration.
+
+    `incomplete` has the entries that need a secret, whose field is in `write_only` without a value.
+    """
 
     entries: list[Entry] = dataclasses.field(default_factory=list)
     incomplete: list[Entry] = dataclasses.field(default_factory=list)
@@ -36,7 +47,10 @@ class Export:
 
 
 class Reading:
-    """One reading of a cluster. It fails if the token may not read something, because the export would look complete."""
+    """One reading of a cluster.
+
+    It fails if the token may not read something, because the export would look complete.
+    """
 
     def __init__(self, reader: Reader) -> None:
         self._reader, self._found = reader, Export()
@@ -67,10 +81,16 @@ class Reading:
 
     def _holds_only_snapshot_record(self) -> bool:
         prefix = f"{snapshots.MOUNT}/"
-        return _kv.version(self._table.get(prefix, {})) == 1 and [prefix + key for key in self._reader.keys(prefix)] == [snapshots.PATH]
+        return _kv.version(self._table.get(prefix, {})) == 1 and [
+            prefix + key for key in self._reader.keys(prefix)
+        ] == [snapshots.PATH]
 
     def _policies(self) -> None:
-        names = [name for name in inventory.policy_names(self._reader) if name == "default" or name not in pruning.BUILT_IN_POLICIES]
+        names = [
+            name
+            for name in inventory.policy_names(self._reader)
+            if name == "default" or name not in pruning.BUILT_IN_POLICIES
+        ]
         for name, policy in zip(names, self._reader.each(self._reader.get, [f"{POLICIES}/{name}" for name in names])):
             path = f"{POLICIES}/{name}"
             if name.startswith(pruning.OWN_PREFIX):
@@ -79,7 +99,9 @@ class Reading:
                 self._found.left_out[path] = "it expires"
             else:
                 text = accessors.by_path(policy["policy"].replace("\r\n", "\n"), self._table)
-                self._found.entries.append(Entry(path, {"policy": text, **{field: True for field in POLICY_SETTINGS if policy.get(field)}}))
+                self._found.entries.append(
+                    Entry(path, {"policy": text, **{field: True for field in POLICY_SETTINGS if policy.get(field)}})
+                )
 
     def _contents(self, prefix: str, mount: Fields) -> None:
         kind, family = mount["type"], schema.type_of(prefix, mount)
@@ -104,7 +126,8 @@ class Reading:
         lacking = (*migration.LACKS_KINDS[self._reader.product], "entity", "group" if family == "identity" else "")
         # Settings come first, and the keys of identity tokens before their roles.
         for entry, listing in sorted(
-            listings.items(), key=lambda item: (item[0] in tables.AFTER_ROLES, not item[0].startswith("config"), item[0])
+            listings.items(),
+            key=lambda item: (item[0] in tables.AFTER_ROLES, not item[0].startswith("config"), item[0]),
         ):
             if entry and listing.kind not in lacking and prefix + entry != objects.HEADERS.rstrip("/"):
                 names = self._reader.walk(prefix + listing.folder, self._reader.keys) if listing.folder else [""]
@@ -133,22 +156,32 @@ class Reading:
             declared = self._schemas[family].fields.get(below)
             listed = () if declared else objects.listed_fields(self._reader.leader, path)
             defaults = tables.DEFAULTS.get(route, {})
-            self._writable[route] = declared or {name: name in tables.TRUE_BY_DEFAULT or defaults.get(name) for name in listed}
+            self._writable[route] = declared or {
+                name: name in tables.TRUE_BY_DEFAULT or defaults.get(name) for name in listed
+            }
         writable = {**self._writable[route], **dict.fromkeys(actual.get("connection_details") or ())}
         implied = migration.IMPLIED.get(route, {})
-        data = {name: value for name, value in settings(actual, writable, path, route.endswith("{}")).items() if implied.get(name) != value}
+        data = {
+            name: value
+            for name, value in settings(actual, writable, path, route.endswith("{}")).items()
+            if implied.get(name) != value
+        }
         secret, sign = tables.SECRETS.get(route, ("", ""))
         details = actual.get("connection_details") or {}
         hidden = [name for name, value in data.items() if _may_be_secret(name, value, name in details)]
         hidden += [secret] if secret and (not sign or actual.get(sign)) else []
         entry = Entry(
-            path, accessors.by_path({name: data[name] for name in data if name not in hidden}, self._table), dict.fromkeys(hidden)
+            path,
+            accessors.by_path({name: data[name] for name in data if name not in hidden}, self._table),
+            dict.fromkeys(hidden),
         )
         if not (route.endswith("{}") or data):
             return
         if hidden:
             found.incomplete.append(entry)
-            found.left_out[path] = f"it needs its {' and '.join(hidden)}, and the file has its other fields as a comment"
+            found.left_out[path] = (
+                f"it needs its {' and '.join(hidden)}, and the file has its other fields as a comment"
+            )
             return
         found.entries.append(entry)
         if route in tables.MAY_HAVE:
@@ -158,15 +191,22 @@ class Reading:
         found = self._found
         for name, header in sorted((self._reader.find(objects.HEADERS.rstrip("/")).get("headers") or {}).items()):
             found.entries.append(Entry(objects.HEADERS + name, header))
-        found.left_out.update({f"sys/audit/{name}": "declare it in holdfast_audit" for name in self._reader.get("sys/audit")})
+        found.left_out.update(
+            {f"sys/audit/{name}": "declare it in holdfast_audit" for name in self._reader.get("sys/audit")}
+        )
         if self._reader.product == "openbao" or "+ent" in self._reader.version:
             found.left_out.update(
-                {f"sys/namespaces/{name}": "namespaces are not exported" for name in self._reader.keys("sys/namespaces/")}
+                {
+                    f"sys/namespaces/{name}": "namespaces are not exported"
+                    for name in self._reader.keys("sys/namespaces/")
+                }
             )
 
 
 def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dict[str, t.Any]:
-    """Return the fields of an object that can be written, are no secrets, and differ from their defaults in `writable`."""
+    """Return the fields of an object that can be written, are no secrets, and differ from their defaults in
+    `writable`.
+    """
     found = {}
     for name, value in sorted(actual.items()):
         is_secret = isinstance(value, str) and tables.SECRET_FIELD.fullmatch(name)
@@ -178,7 +218,9 @@ def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dic
         return {}
     # A value that was written under an older name is returned under both. Writing that name gives the same.
     return {
-        name: value for name, value in found.items() if not (name.startswith("token_") and found.get(name.removeprefix("token_")) == value)
+        name: value
+        for name, value in found.items()
+        if not (name.startswith("token_") and found.get(name.removeprefix("token_")) == value)
     }
 
 
@@ -208,7 +250,9 @@ def _mount(prefix: str, mount: Fields, left_out: dict[str, str]) -> Entry | None
         del config["listing_visibility"]
     if lockout := config.get("user_lockout_config"):
         config["user_lockout_config"] = {
-            mounts.LOCKOUT.get(name, name): str(value) if not isinstance(value, bool) else value for name, value in lockout.items() if value
+            mounts.LOCKOUT.get(name, name): str(value) if not isinstance(value, bool) else value
+            for name, value in lockout.items()
+            if value
         }
     if mount["type"] in ALWAYS_MOUNTED:
         tuned = {name: value for name, value in config.items() if not name.endswith("_headers")}

@@ -4,7 +4,8 @@
 
 """The objects and fields that an export leaves out, with the reasons. This module does no I/O.
 
-Objects are named by their routes, as in _migration/tables.py: the type of the mount, and the path below it with {} for a name.
+Objects are named by their routes, as in _migration/tables.py: the type of the mount, and the path below it with {} for
+a name.
 """
 
 from __future__ import annotations
@@ -18,15 +19,20 @@ KEYS = "keys cannot be exported"
 GENERATED = "it refers to IDs or credentials that the server has generated"
 # Objects that are never exported. Their fields would be of no use without what the reason names.
 LEFT_OUT = {
-    **dict.fromkeys(("pki/issuer/{}", "pki/key/{}", "pki/config/issuers", "pki/config/keys", "transit/keys/{}", "totp/keys/{}"), KEYS),
+    **dict.fromkeys(
+        ("pki/issuer/{}", "pki/key/{}", "pki/config/issuers", "pki/config/keys", "transit/keys/{}", "totp/keys/{}"),
+        KEYS,
+    ),
     **dict.fromkeys(("ssh/config/ca", "ssh/config/issuers", "ssh/issuer/{}"), KEYS),
     **dict.fromkeys((f"identity/oidc/{name}/{{}}" for name in ("assignment", "client", "provider")), GENERATED),
     **dict.fromkeys(("identity/mfa/method/{}", "identity/mfa/login-enforcement/{}"), GENERATED),
     **dict.fromkeys(
-        ("database/static-roles/{}", "ldap/static-role/{}", "ldap/library/{}"), "creating it would change a password that is in use"
+        ("database/static-roles/{}", "ldap/static-role/{}", "ldap/library/{}"),
+        "creating it would change a password that is in use",
     ),
 }
-# Objects that need a secret which no server returns: its field, and the field that shows that it is set, or "" if it always is.
+# Objects that need a secret which no server returns: its field, and the field that shows that it is set, or "" if it
+# always is.
 SECRETS = {
     "auth/userpass/users/{}": ("password", ""),
     "auth/jwt/config": ("oidc_client_secret", "oidc_client_id"),
@@ -44,7 +50,8 @@ MAY_HAVE = {"kubernetes/config": "service_account_jwt", "auth/approle/role/{}": 
 UNREADABLE = {"rabbitmq": "config/connection"}
 # Fields that are not exported even if a server returns them.
 SECRET_FIELD = re.compile(
-    r"(.*_)?(password|password_hash|secret|token|jwt|private_key|tls_key|role_id|credentials|keytab|bindpass|pem_bundle)"
+    r"(.*_)?(password|password_hash|secret|token|jwt|private_key|tls_key"
+    r"|role_id|credentials|keytab|bindpass|pem_bundle)"
 )
 # A database connection returns any field that it was given. Of its texts, only these are known to be no secrets.
 CONNECTION_TEXTS = ("connection_url", "username", "username_template", "max_connection_lifetime", "host", "hosts")
@@ -55,10 +62,13 @@ JSON_TEXT = ("vhosts", "vhost_topics")
 STANDARD_HEADER = re.compile(r"Content-Type|X-Requested-With|Authorization|X-Vault-.*")  # Of CORS.
 # Fields that are true unless they are written. holdfast does not declare its defaults.
 TRUE_BY_DEFAULT = ("bind_secret_id", "renewable", "disable_iss_validation", "namespace_in_state")
-# The other defaults of holdfast that are not empty, by route. Without them, an export would drop a limit such as allow_ip_sans: false.
+# The other defaults of holdfast that are not empty, by route. Without them, an export would drop a limit such as
+# allow_ip_sans: false.
 DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
     "pki/roles/{}": {
-        **dict.fromkeys(("allow_ip_sans", "allow_localhost", "allow_wildcard_certificates", "enforce_hostnames", "require_cn"), True),
+        **dict.fromkeys(
+            ("allow_ip_sans", "allow_localhost", "allow_wildcard_certificates", "enforce_hostnames", "require_cn"), True
+        ),
         **dict.fromkeys(("client_flag", "server_flag", "use_csr_common_name", "use_csr_sans"), True),
         **dict.fromkeys(("not_after_bound", "not_before_bound"), "permit"),
         "cn_validations": ["email", "hostname"],
@@ -66,7 +76,12 @@ DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
         "key_usage": ["DigitalSignature", "KeyAgreement", "KeyEncipherment"],
         "not_before_duration": 30,
     },
-    "pki/config/crl": {"expiry": "72h", "auto_rebuild_grace_period": "12h", "delta_rebuild_interval": "15m", "ocsp_expiry": "12h"},
+    "pki/config/crl": {
+        "expiry": "72h",
+        "auto_rebuild_grace_period": "12h",
+        "delta_rebuild_interval": "15m",
+        "ocsp_expiry": "12h",
+    },
     "pki/config/auto-tidy": {
         **dict.fromkeys(("enabled", "tidy_cert_store", "tidy_revoked_certs"), True),
         "acme_account_safety_buffer": "720h",

@@ -63,7 +63,12 @@ def access_error(options: Options, paths: InstancePaths, home: str, interpreter:
     - `unit`: whether it runs under the systemd unit from `config.unit`.
     """
     account = Account.of(options)
-    wanted = [*(("python", path) for path in interpreter), ("prefix", home), ("config_dir", paths.config), ("data_dir", paths.data)]
+    wanted = [
+        *(("python", path) for path in interpreter),
+        ("prefix", home),
+        ("config_dir", paths.config),
+        ("data_dir", paths.data),
+    ]
     faults = itertools.chain(
         _directories(options, unit),
         _mounted("prefix", home, os.ST_NOEXEC, "noexec"),
@@ -94,7 +99,10 @@ def log_error(options: Options, file: str, unit: bool) -> str:
     with contextlib.suppress(KeyError):  # The run may have to create the group.
         groups.append(grp.getgrnam(options["group"] or account.name).gr_gid)
     reason = Writer(account.uid, gid, groups).error(file)
-    return reason and f"the server cannot write {file} ({reason}): give the file and its directory to {account.name}, or name another file"
+    return reason and (
+        f"the server cannot write {file} ({reason}): give the file and its directory to {account.name}, or name "
+        "another file"
+    )
 
 
 def _directories(options: Options, unit: bool) -> t.Iterator[str]:
@@ -104,14 +112,18 @@ def _directories(options: Options, unit: bool) -> t.Iterator[str]:
             yield f"{name}: {path} is {'a link to nothing' if os.path.islink(path) else 'no directory'}"
         if unit and re.search(r"[\s%\"'\\]", path):
             yield (
-                f"{name}: {path!r} has a character that is special to systemd (whitespace, %, a quote or a backslash): choose another name"
+                f"{name}: {path!r} has a character that is special to systemd (whitespace, %, a quote or a backslash): "
+                "choose another name"
             )
 
 
 def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
     there = next(filter(os.path.isdir, [path, *reversed(_above(path))]), "/")
     if os.statvfs(there).f_flag & flag:
-        yield f"{name}: {path} is on a file system that is mounted {word}: change the mount options, or choose another path"
+        yield (
+            f"{name}: {path} is on a file system that is mounted {word}: change the mount options, or choose another "
+            "path"
+        )
 
 
 def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterator[str]:
@@ -119,13 +131,16 @@ def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterato
         seen = path if place == path else f"{path}, which leads to {place},"
         for top in HIDDEN if unit else ():
             if _below(place, top) or _below(place, os.path.realpath(top)):
-                yield f"{name}: {seen} is hidden from the server by its unit, like everything under {top}: choose another path"
+                yield (
+                    f"{name}: {seen} is hidden from the server by its unit, like everything under {top}: choose "
+                    "another path"
+                )
         closed = [above for above in _above(place) if _lacks_permission(above, account, 0o011)]
         closed += [place] if os.path.isfile(place) and _lacks_permission(place, account, 0o044) else []
         if closed:
             yield (
-                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no permission for {closed[0]}: grant it "
-                "access, or choose another path"
+                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no permission for "
+                f"{closed[0]}: grant it access, or choose another path"
             )
 
 
@@ -138,7 +153,9 @@ def _unwritable(options: Options, paths: InstancePaths, account: Account, unit: 
     ):
         path = os.path.realpath(os.path.join("/", str(options[name].get(key) or paths.data)))
         open_to_it = any(_below(path, place) for place in (os.path.realpath(paths.data), *WRITABLE))
-        if not open_to_it and (unit or _lacks_permission(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)):
+        if not open_to_it and (
+            unit or _lacks_permission(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)
+        ):
             yield f"{name}: the server may not write to {path}, its {key}: {way_out}"
     for directory in audit_directories(options):
         # only the supervisor can write there
@@ -152,9 +169,15 @@ def _plugin_directory(plugins: Plugins, account: Account, unit: bool) -> t.Itera
     if os.path.lexists(path) and not os.path.isdir(path):
         yield f"settings: the plugin_directory {path} is not a directory: choose another path"
     if plugins.downloads and _lacks_permission(path, account, 0o022):
-        yield f"settings: the server may not download plugins into {path}: give that directory to the account {account.name}"
+        yield (
+            f"settings: the server may not download plugins into {path}: give that directory to the account "
+            f"{account.name}"
+        )
     if plugins.downloads and unit and re.search(r"[\s%\"'\\]", path):
-        yield "settings: plugin_directory has a character that is special to systemd (whitespace, %, a quote or a backslash): rename it"
+        yield (
+            "settings: plugin_directory has a character that is special to systemd (whitespace, %, a quote or a "
+            "backslash): rename it"
+        )
     if path:
         yield from _unreadable("settings", path, account, unit)
 
@@ -193,7 +216,9 @@ def _above(path: str) -> list[str]:
 
 
 def _lacks_permission(path: str, account: Account, bits: int) -> bool:
-    """Return whether `account` is certain to lack a permission on `path`. `bits` are that permission's mode bits for group and others.
+    """Return whether `account` is certain to lack a permission on `path`.
+
+    `bits` are that permission's mode bits for group and others.
 
     The group bits are also the upper limit of what an ACL can grant.
     """

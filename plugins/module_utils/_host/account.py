@@ -13,7 +13,10 @@ import typing as t
 
 
 def switch_to(uid: int, gid: int) -> t.Callable[[], None]:
-    """Return a function with which a new process of root becomes that account, with a private umask. Other accounts stay themselves."""
+    """Return a function with which a new process of root becomes that account, with a private umask.
+
+    Other accounts stay themselves.
+    """
     groups: list[int] = []
     with contextlib.suppress(KeyError):
         groups = os.getgrouplist(pwd.getpwuid(uid).pw_name, gid)

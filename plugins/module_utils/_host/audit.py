@@ -23,7 +23,10 @@ SYSLOG = ("/dev/log", "/var/run/syslog", "/var/run/log")
 
 
 def declared(configuration: str) -> dict[str, dict[str, t.Any]]:
-    """Return the devices that a configuration in HCL or JSON declares, as sys/audit lists them. An invalid text declares none."""
+    """Return the devices that a configuration in HCL or JSON declares, as sys/audit lists them.
+
+    An invalid text declares none.
+    """
     try:
         items = hcl.read(configuration)
     except RaftError:
@@ -50,15 +53,22 @@ def added(current: str, wanted: str) -> list[str]:
 
 
 def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -> str:
-    """Return why OpenBao could not become the leader with its blocks, or "". Those at `paths` are new, so it would test them first.
+    """Return why OpenBao could not become the leader with its blocks, or "".
 
-    OpenBao's own validation of the configuration finds none of this. `unit` is true if it runs under the unit from `config.unit`.
+    Those at `paths` are new, so it would test them first.
+
+    OpenBao's own validation of the configuration finds none of this. `unit` is true if it runs under the unit from
+    `config.unit`.
     """
     devices = config.declared_devices(options)
-    prefixing = str(options["settings"].get(PREFIXING)).lower() in ("true", "1") or hcl.is_true(hcl.parse(options["hcl"]), PREFIXING)
+    prefixing = str(options["settings"].get(PREFIXING)).lower() in ("true", "1") or hcl.is_true(
+        hcl.parse(options["hcl"]), PREFIXING
+    )
     for device in devices:
         if "prefix" in device.options and not prefixing:
-            return f"the audit device {device.path}/ has a prefix, which needs {PREFIXING}: true in holdfast_node_settings"
+            return (
+                f"the audit device {device.path}/ has a prefix, which needs {PREFIXING}: true in holdfast_node_settings"
+            )
         if other := device.overlapping(f"{other.path}/" for other in devices):
             return f"the paths of the audit devices {device.path}/ and {other} overlap: give one of them another path"
         if f"{device.path}/" not in paths:
@@ -72,11 +82,14 @@ def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -
 def arrival_errors(devices: _audit.Table, pid: int, unit: str) -> list[str]:
     """Return why the running server `pid` could not log to devices that a snapshot is about to bring.
 
-    Each device has the `entry` of holdfast_audit that prepares the host for it, or "". `unit` is the server's systemd unit, or "".
+    Each device has the `entry` of holdfast_audit that prepares the host for it, or "". `unit` is the server's systemd
+    unit, or "".
     """
     writer = Writer.of_process(pid)
     if writer is None:
-        return ["The server on this host is not running, so its audit logs cannot be tried. Start it"] if devices else []
+        return (
+            ["The server on this host is not running, so its audit logs cannot be tried. Start it"] if devices else []
+        )
     found = []
     for path, known in devices.items():
         device = Device.listed(path, known)
@@ -87,10 +100,19 @@ def arrival_errors(devices: _audit.Table, pid: int, unit: str) -> list[str]:
             directory = os.path.dirname(device.file) or "its working directory"
             way = f"Create {directory}, and give it and the file to the server's account (user ID {writer.uid})"
             if unit:
-                way += f". Then add ReadWritePaths={directory} to a drop-in of the unit {unit}, and restart and unseal the server"
+                way += (
+                    f". Then add ReadWritePaths={directory} to a drop-in of the unit {unit}, and restart and unseal "
+                    "the server"
+                )
             if known["entry"] and device.directory:
-                way += f". Or let build prepare a new directory, with this entry in the new cluster's holdfast_audit: {known['entry']}"
-            found.append(f"The old cluster's audit device {path} logs to {device.file}, which this server cannot write ({reason}). {way}")
+                way += (
+                    ". Or let build prepare a new directory, with this entry in the new cluster's holdfast_audit: "
+                    f"{known['entry']}"
+                )
+            found.append(
+                f"The old cluster's audit device {path} logs to {device.file}, which this server cannot write "
+                f"({reason}). {way}"
+            )
     return found
 
 
@@ -100,16 +122,25 @@ def _output_error(device: Device, environment: t.Mapping[str, str]) -> str:
     if device.type == "syslog" and not any(map(os.path.exists, SYSLOG)):
         return f"{name} needs a syslog service, and this host has no {SYSLOG[0]}: start one, or use a file"
     if device.file and not options.get("mode", "0600").strip("0") and not os.path.exists(device.file):
-        return f"{name} has the mode 0000, with which OpenBao does not create {device.file}: create it, or remove the mode"
+        return (
+            f"{name} has the mode 0000, with which OpenBao does not create {device.file}: create it, or remove the mode"
+        )
     kind, target = options.get("socket_type", "tcp"), ""
     if device.type == "socket" and kind.startswith("tcp"):
         target = f"tcp://{options['address']}"
     elif device.type == "socket" and kind == "unix":
         target = options["address"]
-    elif device.type == "http" and options["uri"].startswith("http") and not any("_proxy" in key.lower() for key in environment):
+    elif (
+        device.type == "http"
+        and options["uri"].startswith("http")
+        and not any("_proxy" in key.lower() for key in environment)
+    ):
         target = options["uri"]
     if target and options.get("skip_test") != "true" and not _accepts_connections(target):
-        return f"the receiver of {name} accepts no connection from this host: start it, or correct its {_audit.OPENBAO_TYPES[device.type]}"
+        return (
+            f"the receiver of {name} accepts no connection from this host: start it, or correct its "
+            f"{_audit.OPENBAO_TYPES[device.type]}"
+        )
     return ""
 
 
@@ -118,7 +149,9 @@ def _accepts_connections(target: str) -> bool:
     try:
         if "://" in target:
             url = urllib.parse.urlsplit(target)
-            socket.create_connection((url.hostname, url.port or (443 if url.scheme == "https" else 80)), CONNECT_TIMEOUT_S).close()
+            socket.create_connection(
+                (url.hostname, url.port or (443 if url.scheme == "https" else 80)), CONNECT_TIMEOUT_S
+            ).close()
         else:
             with socket.socket(socket.AF_UNIX) as stream:
                 stream.settimeout(CONNECT_TIMEOUT_S)

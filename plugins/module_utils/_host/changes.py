@@ -32,7 +32,10 @@ class Owner(t.NamedTuple):
 
 
 class Changes:
-    """The changes that a module makes to a host's files and accounts. They are listed for its result, and skipped if `dry` is set."""
+    """The changes that a module makes to a host's files and accounts.
+
+    They are listed for its result, and skipped if `dry` is set.
+    """
 
     def __init__(self, module: AnsibleModule, dry: bool) -> None:
         self.module = module
@@ -42,7 +45,8 @@ class Changes:
         self.diff: list[dict[str, str]] = []
 
     def do(self, text: str, action: t.Callable[[], t.Any]) -> None:
-        """Add the description `text` to the list of changes and, except in a dry run, make the change by calling `action`.
+        """Add the description `text` to the list of changes and, except in a dry run, make the change by calling
+        `action`.
 
         Changes that `action` makes through this object are not listed separately.
         """
@@ -59,7 +63,10 @@ class Changes:
                 _progress.record(text)
 
     def preview(self, action: t.Callable[[], t.Any]) -> None:
-        """In check mode, call `action` only to collect its file diffs, without listing its changes. Otherwise do nothing."""
+        """In check mode, call `action` only to collect its file diffs, without listing its changes.
+
+        Otherwise do nothing.
+        """
         if self.dry:
             noted = len(self.done)
             action()
@@ -78,7 +85,9 @@ class Changes:
         if before == content and _fits(path, owner):
             return False
         if shown and shown(before) != shown(content):
-            self.diff.append({"before_header": path, "after_header": path, "before": shown(before), "after": shown(content)})
+            self.diff.append(
+                {"before_header": path, "after_header": path, "before": shown(before), "after": shown(content)}
+            )
         self.do(f"file {path}", lambda: self._write(path, content, owner))
         return before != content
 
@@ -116,9 +125,15 @@ class Changes:
         self._run([*command, user])
 
     def no_account(self, user: str, home: str) -> None:
-        """Remove an account that `account` created. An account with a different home directory may be someone else's, and is kept."""
+        """Remove an account that `account` created.
+
+        An account with a different home directory may be someone else's, and is kept.
+        """
         if any((entry.pw_name, entry.pw_dir) == (user, home) for entry in pwd.getpwall()):
-            self.do(f"no account {user}", lambda: self._run([next(filter(shutil.which, ("userdel", "deluser")), "userdel"), user]))
+            self.do(
+                f"no account {user}",
+                lambda: self._run([next(filter(shutil.which, ("userdel", "deluser")), "userdel"), user]),
+            )
 
     def _run(self, command: list[str]) -> None:
         status, output, error = self.module.run_command(command)
@@ -139,7 +154,9 @@ def _fits(path: str, owner: Owner) -> bool:
 
 
 def _ids(owner: Owner) -> tuple[int, int] | None:
-    """Return the UID and GID of a file's desired `owner`, or None if it names no user or the account does not exist yet."""
+    """Return the UID and GID of a file's desired `owner`, or None if it names no user or the account does not exist
+    yet.
+    """
     try:
         user = pwd.getpwnam(owner.user or "root")
         return (user.pw_uid, grp.getgrnam(owner.group).gr_gid if owner.group else user.pw_gid) if owner.user else None
@@ -160,7 +177,9 @@ def _own(path: str, owner: Owner) -> None:
 
 
 def keep(place: str, files: t.Iterable[str]) -> None:
-    """Back up `files` to the directory `place` and record which are missing, so that `restore_backup` can restore their state."""
+    """Back up `files` to the directory `place` and record which are missing, so that `restore_backup` can restore their
+    state.
+    """
     shutil.rmtree(place, ignore_errors=True)
     os.mkdir(place, 0o700)
     names = {}

@@ -25,7 +25,8 @@ NO_SWAP = "MemorySwapMax=0\n"
 MANAGED = "# Managed by Ansible, with holdfast.raft.holdfast_node: changes made here do not last."
 
 SYSTEMD = "/etc/systemd/system"
-# needrestart restarts services after a library update, automatically on Ubuntu. All servers would then come back sealed.
+# needrestart restarts services after a library update, automatically on Ubuntu. All servers would then come back
+# sealed.
 NEEDRESTART = ("/etc/needrestart", "/etc/needrestart/conf.d")
 NEEDRESTART_CONFIG = f"""{MANAGED}
 # A restart seals a server. The playbook rolling_restart restarts one after the other, and unseals each.
@@ -34,7 +35,12 @@ $nrconf{{override_rc}}{{qr(^WORD)}} = 0;
 HIDDEN = '"…"'
 PLAIN_HCL = "# The rest of this file is holdfast_node_hcl."
 # The blocks that have labels. Each label can also be given as a key inside the block, with the name listed here.
-LABELS = {"listener": ("type",), "plugin": ("type", "name"), "service_registration": ("type",), "user_lockout": ("type",)}
+LABELS = {
+    "listener": ("type",),
+    "plugin": ("type", "name"),
+    "service_registration": ("type",),
+    "user_lockout": ("type",),
+}
 # The defaults that are named after the product.
 NAMED = {
     "prefix": "/opt/holdfast",
@@ -47,7 +53,8 @@ NAMED = {
 
 
 def named(options: Options, kind: Product) -> dict[str, t.Any]:
-    """Return the holdfast_node options with "holdfast" in default directories and account names replaced by the product `kind`.
+    """Return the holdfast_node options with "holdfast" in default directories and account names replaced by the product
+    `kind`.
 
     For OpenBao, for example, /etc/holdfast becomes /etc/openbao.
     """
@@ -123,18 +130,30 @@ class Addresses(t.NamedTuple):
 
     @classmethod
     def of(cls, options: Options) -> Addresses:
-        """Read the addresses from the options. By default, the cluster port is the API port plus one, and listeners use all addresses."""
+        """Read the addresses from the options.
+
+        By default, the cluster port is the API port plus one, and listeners use all addresses.
+        """
         api = url(options["api_addr"])
         above = endpoint(api)[1] + 1
         cluster = url(options["cluster_addr"], above) if options["cluster_addr"] else url(api, above, keep=False)
-        return cls(api, cluster, options["listen_address"] or listener(api), options["cluster_listen_address"] or listener(cluster))
+        return cls(
+            api,
+            cluster,
+            options["listen_address"] or listener(api),
+            options["cluster_listen_address"] or listener(cluster),
+        )
 
 
 def joins(options: Options, paths: InstancePaths) -> list[dict[str, t.Any]]:
     """Return the retry_join stanzas without empty keys. A stanza that has no CA gets the listener's CA."""
     result = []
     for stanza in options["retry_join"] or []:
-        kept = {key: int(value) if key == "auto_join_port" else str(value) for key, value in stanza.items() if value not in (None, "")}
+        kept = {
+            key: int(value) if key == "auto_join_port" else str(value)
+            for key, value in stanza.items()
+            if value not in (None, "")
+        }
         if options["_given"]["ca"] and not kept.get("leader_ca_cert") and not kept.get("leader_ca_cert_file"):
             kept["leader_ca_cert_file"] = paths.ca
         result.append(kept)
@@ -144,8 +163,8 @@ def joins(options: Options, paths: InstancePaths) -> list[dict[str, t.Any]]:
 def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
     """Return the holdfast_node options without the settings that a running server can reload.
 
-    The rest is hashed to detect whether a restart is needed. `seal`, `audit` and `hcl` are removed too, because they are hashed
-    separately as secrets.
+    The rest is hashed to detect whether a restart is needed. `seal`, `audit` and `hcl` are removed too, because they
+    are hashed separately as secrets.
     """
     kept = {
         table: {name: value for name, value in options[table].items() if name not in kind.reloaded}
@@ -158,7 +177,8 @@ def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.
     """Render a server's HCL configuration."""
     addresses = Addresses.of(options)
     head = {
-        "api_addr": None if options["settings"].get("api_addr") else addresses.api,  # It may be that of a load balancer.
+        # It may be that of a load balancer.
+        "api_addr": None if options["settings"].get("api_addr") else addresses.api,
         "cluster_addr": addresses.cluster,
         "cluster_name": options["cluster_name"],
         "log_level": options["log_level"],
@@ -166,13 +186,22 @@ def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.
     }
     tls: dict[str, t.Any] = {"tls_disable": True}
     if options["_given"]["tls"]:
-        tls = {"tls_cert_file": paths.certificate, "tls_key_file": paths.key, "tls_min_version": options["tls_min_version"]}
+        tls = {
+            "tls_cert_file": paths.certificate,
+            "tls_key_file": paths.key,
+            "tls_min_version": options["tls_min_version"],
+        }
     listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **tls}
     assigned, blocks = _split(options["settings"])
     plain = {item.name for item in hcl.parse(options["hcl"])}
     settings = {**{name: value for name, value in paths.kind.settings.items() if name not in plain}, **assigned}
     lines = [MANAGED, *_keys(head), *_keys(settings, ordered=True), "", *_storage(options, paths, stanzas), ""]
-    lines += ['listener "tcp" {', *_keys(listening, "  "), *_keys(options["listener_settings"], "  ", ordered=True), "}"]
+    lines += [
+        'listener "tcp" {',
+        *_keys(listening, "  "),
+        *_keys(options["listener_settings"], "  ", ordered=True),
+        "}",
+    ]
     return "\n".join([*lines, *blocks]) + "\n" + protected(options, paths.kind)
 
 
@@ -182,7 +211,11 @@ def _split(settings: Options) -> tuple[dict[str, t.Any], list[str]]:
     for name in sorted(settings):
         value = settings[name]
         # The servers read a single block with the key `type` as an assignment too. Rewriting it would cause a restart.
-        blocks = _labelled(value, LABELS[name]) if name in LABELS and not (isinstance(value, dict) and "type" in value) else None
+        blocks = (
+            _labelled(value, LABELS[name])
+            if name in LABELS and not (isinstance(value, dict) and "type" in value)
+            else None
+        )
         if blocks is None:
             assigned[name] = value
         for labels, body in blocks or ():
@@ -203,7 +236,9 @@ def _labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...
     elif not isinstance(value, dict):
         return None
     elif all(isinstance(value.get(name), str) for name in names):
-        return [(tuple(value[name] for name in names), {key: inner for key, inner in value.items() if key not in names})]
+        return [
+            (tuple(value[name] for name in names), {key: inner for key, inner in value.items() if key not in names})
+        ]
     else:
         parts = [((str(key),), value[key]) for key in sorted(value)]
     found = []
@@ -216,20 +251,25 @@ def _labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...
 
 
 def added_items(options: Options) -> tuple[hcl.Item, ...]:
-    """Return the blocks with labels and the plugin settings in the option `settings`, followed by everything in the option `hcl`."""
+    """Return the blocks with labels and the plugin settings in the option `settings`, followed by everything in the
+    option `hcl`.
+    """
     assigned, blocks = _split(options["settings"])
     plugins = _keys({name: assigned.get(name) for name in ("plugin_directory", "plugin_auto_download")})
     try:
         items = hcl.parse("\n".join([*plugins, *blocks]))
     except RaftError:
         raise RaftError(
-            f"holdfast_node_settings: a key below {', '.join(LABELS)} is not a valid name, or has no value. Nothing was changed"
+            f"holdfast_node_settings: a key below {', '.join(LABELS)} is not a valid name, or has no value. Nothing "
+            "was changed"
         ) from None
     return (*items, *hcl.parse(options["hcl"]))
 
 
 class Plugins(t.NamedTuple):
-    """The plugin directory of OpenBao or Vault ("" if there is none), and whether the server downloads plugins into it."""
+    """The plugin directory of OpenBao or Vault ("" if there is none), and whether the server downloads plugins into
+    it.
+    """
 
     directory: str = ""
     downloads: bool = False
@@ -238,11 +278,18 @@ class Plugins(t.NamedTuple):
     def of(cls, options: Options, kind: Product) -> Plugins:
         items = added_items(options)
         directory = hcl.value_of(items, "plugin_directory")
-        return cls(directory, hcl.is_true(items, "plugin_auto_download")) if kind != HOLDFAST and directory.startswith("/") else cls()
+        return (
+            cls(directory, hcl.is_true(items, "plugin_auto_download"))
+            if kind != HOLDFAST and directory.startswith("/")
+            else cls()
+        )
 
 
 def protected(options: Options, kind: Product) -> str:
-    """Render the seal blocks, the audit blocks and the plain HCL at the end of the configuration. They may contain secrets."""
+    """Render the seal blocks, the audit blocks and the plain HCL at the end of the configuration.
+
+    They may contain secrets.
+    """
     lines = []
     for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
         lines += ["", f"seal {_string(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
@@ -265,7 +312,10 @@ def hidden(configuration: str) -> str:
         text += "".join(f"{item.name} = {HIDDEN}\n" for item in hcl.parse(plain))
     text = re.sub(r"(leader_client_key = ).*", rf"\1{HIDDEN}", text)
     return re.sub(
-        r'^(?:seal|audit) "[^{]*\{\n.*?^\}', lambda block: re.sub(r" = .*", f" = {HIDDEN}", block[0]), text, flags=re.DOTALL | re.MULTILINE
+        r'^(?:seal|audit) "[^{]*\{\n.*?^\}',
+        lambda block: re.sub(r" = .*", f" = {HIDDEN}", block[0]),
+        text,
+        flags=re.DOTALL | re.MULTILINE,
     )
 
 
@@ -283,8 +333,20 @@ def _storage(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mappi
     raft = {"path": paths.data, "node_id": options["node_id"]}
     own = _keys(options["storage_settings"], "  ", ordered=True)
     if options["storage"] != "raft":
-        ha_storage = ['ha_storage "raft" {', *_keys(raft, "  "), *_keys(options["ha_storage_settings"], "  ", ordered=True), "}"]
-        return [f'storage "{options["storage"]}" {{', *_keys({"table": options["postgresql_table"]}, "  "), *own, "}", "", *ha_storage]
+        ha_storage = [
+            'ha_storage "raft" {',
+            *_keys(raft, "  "),
+            *_keys(options["ha_storage_settings"], "  ", ordered=True),
+            "}",
+        ]
+        return [
+            f'storage "{options["storage"]}" {{',
+            *_keys({"table": options["postgresql_table"]}, "  "),
+            *own,
+            "}",
+            "",
+            *ha_storage,
+        ]
     lines = ['storage "raft" {', *_keys(raft, "  "), *own]
     for stanza in stanzas:
         lines += ["", "  retry_join {", *_keys(stanza, "    ", ordered=True), "  }"]
@@ -307,13 +369,20 @@ def _value(value: t.Any) -> str:
 
 
 def _string(text: str) -> str:
-    """Quote a string for HCL. Its escapes are JSON's, except that it has no surrogate pairs and reads none inside `${…}`."""
-    escaped = "".join(f"\\U{ord(character):08x}" if ord(character) > 0xFFFF else json.dumps(character)[1:-1] for character in text)
+    """Quote a string for HCL.
+
+    Its escapes are JSON's, except that it has no surrogate pairs and reads none inside `${…}`.
+    """
+    escaped = "".join(
+        f"\\U{ord(character):08x}" if ord(character) > 0xFFFF else json.dumps(character)[1:-1] for character in text
+    )
     return '"' + re.sub(r"\$(?=\{(?![^{}\\]*\}))", r"\\u0024", escaped) + '"'
 
 
 def _description(text: str) -> str:
-    """Escape a string for the Description line of a unit, where a line break or a final backslash would change the next line."""
+    """Escape a string for the Description line of a unit, where a line break or a final backslash would change the next
+    line.
+    """
     return re.sub(r"[\x00-\x1f]|\\(?=\s*\Z)", "?", text).replace("%", "%%")
 
 
@@ -337,7 +406,9 @@ def environment_digest(given: t.Mapping[str, str], salt: str) -> str:
     """
     if not given:
         return ""
-    return hashlib.scrypt(json.dumps(given, sort_keys=True).encode(), salt=salt.encode(), n=2**14, r=8, p=1, dklen=16).hex()
+    return hashlib.scrypt(
+        json.dumps(given, sort_keys=True).encode(), salt=salt.encode(), n=2**14, r=8, p=1, dklen=16
+    ).hex()
 
 
 def declared_devices(options: Options) -> list[Device]:
@@ -351,9 +422,18 @@ def audit_directories(options: Options) -> list[str]:
 
 
 def unit(
-    options: Options, paths: InstancePaths, account: str, home: str, has_environment: bool, extras: t.Sequence[str], digest: str
+    options: Options,
+    paths: InstancePaths,
+    account: str,
+    home: str,
+    has_environment: bool,
+    extras: t.Sequence[str],
+    digest: str,
 ) -> str:
-    """Render the systemd unit. `home` is the installation directory, and `digest` is put into the process's environment."""
+    """Render the systemd unit.
+
+    `home` is the installation directory, and `digest` is put into the process's environment.
+    """
     group = options["group"] if options["create_user"] else account
     plugins = Plugins.of(options, paths.kind)
     return UNIT.format(
@@ -365,7 +445,9 @@ def unit(
         digest=digest,
         environment=f"EnvironmentFile={paths.environment}\n" if has_environment else "",
         command=" ".join(command(paths, home)),
-        writable=" ".join([paths.data, *audit_directories(options), *([plugins.directory] if plugins.downloads else [])]),
+        writable=" ".join(
+            [paths.data, *audit_directories(options), *([plugins.directory] if plugins.downloads else [])]
+        ),
         what=paths.kind.name,
         swap="" if paths.kind == HOLDFAST else NO_SWAP,  # Only holdfast locks its keys in memory.
         netlink=" AF_NETLINK" if "mdns" in extras or paths.kind != HOLDFAST else "",  # needed to list interfaces
@@ -378,7 +460,10 @@ def command(paths: InstancePaths, home: str) -> list[str]:
 
 
 def check(paths: InstancePaths, home: str) -> list[str]:
-    """Return the command that validates the configuration. It prints the reason and fails if the server would reject it."""
+    """Return the command that validates the configuration.
+
+    It prints the reason and fails if the server would reject it.
+    """
     words = [f"{home}/bin/{paths.kind.program}", *paths.kind.check, f"-config={paths.configuration}"]
     if paths.kind.check_failure:
         return ["sh", "-c", '! "$@" 2>&1 | grep -A 2 -F "$0"', paths.kind.check_failure, *words]

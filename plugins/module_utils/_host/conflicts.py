@@ -38,34 +38,55 @@ class Listener(t.NamedTuple):
 def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int, unit: str) -> str:
     """Return a message about the first conflict that keeps the node from running on this host, or "" if there is none.
 
-    `pid` is the node's own process, or 0 if it is not running. `unit` is the file of the existing systemd unit with its name.
+    `pid` is the node's own process, or 0 if it is not running. `unit` is the file of the existing systemd unit with its
+    name.
     """
     found = others(paths, unit)
     if found:
-        theirs = "" if paths.kind == HOLDFAST else "to work with that server as it is, set holdfast_service to its unit; for a new one "
+        theirs = (
+            ""
+            if paths.kind == HOLDFAST
+            else "to work with that server as it is, set holdfast_service to its unit; for a new one "
+        )
         return f"{found}: {theirs}give the node another holdfast_node_instance, or directories of its own"
     addresses, configuration = Addresses.of(options), text_of(paths.configuration)
     # An earlier attempt may have left a unit that systemd keeps restarting.
     idle = unit and not pid and not has_state(paths.data)
-    own = f". To keep the node's existing unit from taking the port later, run: systemctl disable --now {paths.unit}" if idle else ""
-    for purpose, listen, name in (("API", addresses.listen, "api_addr"), ("cluster", addresses.cluster_listen, "cluster_addr")):
+    own = (
+        f". To keep the node's existing unit from taking the port later, run: systemctl disable --now {paths.unit}"
+        if idle
+        else ""
+    )
+    for purpose, listen, name in (
+        ("API", addresses.listen, "api_addr"),
+        ("cluster", addresses.cluster_listen, "cluster_addr"),
+    ):
         holder = holder_of(listen, pid, configuration)
         if holder:
-            more = ". To manage existing OpenBao and Vault servers, see docs/existing-cluster.md" if holder.split()[0] in SERVERS else ""
+            more = (
+                ". To manage existing OpenBao and Vault servers, see docs/existing-cluster.md"
+                if holder.split()[0] in SERVERS
+                else ""
+            )
             return (
-                f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, choose another "
-                f"port with holdfast_node_{name}, or use another host{more}{own}"
+                f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, "
+                f"choose another port with holdfast_node_{name}, or use another host{more}{own}"
             )
     return ""
 
 
 def others(paths: InstancePaths, unit: str) -> str:
-    """Return an error message if another program or server already uses this server's systemd unit name or directories, or ""."""
+    """Return an error message if another program or server already uses this server's systemd unit name or directories,
+    or "".
+    """
     return _other_unit(text_of(unit), paths) or _other_directory(paths)
 
 
 def is_ours(unit: str) -> bool:
-    """Return whether `unit`, the text of a systemd unit, was written by holdfast_node. An edited unit that still runs holdfast counts."""
+    """Return whether `unit`, the text of a systemd unit, was written by holdfast_node.
+
+    An edited unit that still runs holdfast counts.
+    """
     return "/bin/holdfast server" in unit or "HOLDFAST_CONFIG_HASH=" in unit
 
 
@@ -91,9 +112,13 @@ def _other_directory(paths: InstancePaths) -> str:
             if os.path.exists(f"{directory}/{name}"):
                 return f"{directory} has the data of another product ({name})"
     for directory in (paths.config, os.path.dirname(paths.config)) if above else ():
-        for path in sorted(glob.glob(f"{glob.escape(directory)}/*.hcl") + glob.glob(f"{glob.escape(directory)}/*.json")):
+        for path in sorted(
+            glob.glob(f"{glob.escape(directory)}/*.hcl") + glob.glob(f"{glob.escape(directory)}/*.json")
+        ):
             text = text_of(path)
-            if re.search(r"\blistener\b", text) and not (text.startswith(MANAGED) or os.path.basename(path).startswith("holdfast")):
+            if re.search(r"\blistener\b", text) and not (
+                text.startswith(MANAGED) or os.path.basename(path).startswith("holdfast")
+            ):
                 return f"{directory} has the configuration of another server ({os.path.basename(path)})"
     return ""
 
@@ -116,7 +141,8 @@ def holder_of(listen: str, pid: int, configuration: str) -> str:
 
 
 def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
-    """Return whether a listening socket whose process is unknown is probably this server's own, judging by its UID and address.
+    """Return whether a listening socket whose process is unknown is probably this server's own, judging by its UID and
+    address.
 
     Only root can see which sockets the server has open.
     """
@@ -166,12 +192,17 @@ def _address(text: str) -> str:
 
 
 def resolved(address: str) -> list[Endpoint]:
-    """Resolve `HOST:PORT` to endpoints. Return [] if the host does not resolve, which the server itself reports later."""
+    """Resolve `HOST:PORT` to endpoints.
+
+    Return [] if the host does not resolve, which the server itself reports later.
+    """
     host, port = endpoint(address)
     if not host:
         return [(host, port)]
     try:
-        found = {str(entry[4][0]).partition("%")[0] for entry in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)}
+        found = {
+            str(entry[4][0]).partition("%")[0] for entry in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        }
     except (OSError, UnicodeError):
         return []
     return [(str(ipaddress.ip_address(place)), port) for place in sorted(found)]

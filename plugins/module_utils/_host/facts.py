@@ -25,7 +25,9 @@ LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is
 
 @dataclasses.dataclass(frozen=True)
 class Installed:
-    """The complete installations under a prefix, and the one that the link `current` points to ("" if there is no link)."""
+    """The complete installations under a prefix, and the one that the link `current` points to ("" if there is no
+    link).
+    """
 
     complete: tuple[str, ...]
     current: str
@@ -35,7 +37,10 @@ class Installed:
         marks = glob.glob(os.path.join(glob.escape(prefix), "*", ".complete"))
         found = [os.path.dirname(mark) for mark in marks if not os.path.islink(os.path.dirname(mark))]
         link = os.path.join(prefix, "current")
-        return cls(tuple(sorted(map(os.path.basename, found))), os.path.basename(os.readlink(link)) if os.path.islink(link) else "")
+        return cls(
+            tuple(sorted(map(os.path.basename, found))),
+            os.path.basename(os.readlink(link)) if os.path.islink(link) else "",
+        )
 
 
 def in_use(place: str) -> bool:
@@ -55,15 +60,22 @@ def has_state(data: str) -> bool:
     journal = os.path.join(data, "raft", "raft.db")  # OpenBao and Vault
     if os.path.exists(journal):
         with open(journal, "rb") as stream:
-            return os.path.getsize(journal) > 0 and mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ).find(b"CurrentTerm") >= 0
+            return (
+                os.path.getsize(journal) > 0
+                and mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ).find(b"CurrentTerm") >= 0
+            )
     places = (os.path.join(data, name) for name in ("raft", "identity"))
     return any(os.path.isdir(path) and bool(set(os.listdir(path)) - {LOST_AND_FOUND}) for path in places)
 
 
 def storage(configuration: str) -> str:
-    """Return the storage that a configuration uses: `raft`, a database type followed by its table, or "" if there is none."""
+    """Return the storage that a configuration uses: `raft`, a database type followed by its table, or "" if there is
+    none.
+    """
     found = re.search(r'^storage "(\w+)" \{(?:\s*table\s*=\s*("(?:[^"\\]|\\.)*"))?', configuration, re.MULTILINE)
-    return "" if not found else found.group(1) if not found.group(2) else f"{found.group(1)} {json.loads(found.group(2))}"
+    return (
+        "" if not found else found.group(1) if not found.group(2) else f"{found.group(1)} {json.loads(found.group(2))}"
+    )
 
 
 def text_of(path: str) -> str:
@@ -83,7 +95,8 @@ def certificates(path: str) -> str:
 def hash_of_process(pid: int) -> str | None:
     """Return the configuration hash that a process was started with, or None if the process has exited.
 
-    Raises PermissionError if its environment is unreadable. Only root can read it, and in many containers not even root.
+    Raises PermissionError if its environment is unreadable. Only root can read it, and in many containers not even
+    root.
     """
     try:
         with open(f"/proc/{pid}/environ", "rb") as stream:
@@ -98,7 +111,8 @@ def hash_of_process(pid: int) -> str | None:
 def served(listen: str) -> str:
     """Return the hash of the certificate that a listener presents, in the format of `config.certificate_digest`, or "".
 
-    The certificate is not verified and no request is sent. This only checks whether the process has loaded the current file.
+    The certificate is not verified and no request is sent. This only checks whether the process has loaded the current
+    file.
     """
     host, port = endpoint(listen)
     context = unverified_context()

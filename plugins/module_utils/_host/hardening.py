@@ -23,7 +23,10 @@ UNTRUSTED = re.compile(r"^all$|trust=0|ftype=\S*(%|x-sharedlib|x-executable|pyth
 
 
 def check_fapolicyd(module: AnsibleModule, product: Product, prefix: str) -> None:
-    """Raise Refused if fapolicyd would keep a new version below `prefix` from running. Call this before one is planned or installed."""
+    """Raise Refused if fapolicyd would keep a new version below `prefix` from running.
+
+    Call this before one is planned or installed.
+    """
     settings, systemctl = text_of(f"{FAPOLICYD}/fapolicyd.conf"), module.get_bin_path("systemctl")
     if not settings or not systemctl or re.search(r"(?m)^\s*permissive\s*=\s*1", settings):
         return
@@ -34,13 +37,17 @@ def check_fapolicyd(module: AnsibleModule, product: Product, prefix: str) -> Non
     needed = ("execute", "open") if product == HOLDFAST else ("execute",)
     if not rules or not all(allows(rules, permission, directory) for permission in needed):
         raise Refused(
-            f"fapolicyd is active, and would not let the server run from {directory}. Nothing was changed. Write the line "
-            f"`allow perm=any all : dir={directory}` into {FAPOLICYD}/rules.d/35-holdfast.rules, restart fapolicyd, and run again"
+            f"fapolicyd is active, and would not let the server run from {directory}. Nothing was changed. Write the "
+            f"line `allow perm=any all : dir={directory}` into {FAPOLICYD}/rules.d/35-holdfast.rules, restart "
+            "fapolicyd, and run again"
         )
 
 
 def allows(rules: str, permission: str, directory: str) -> bool:
-    """Return whether fapolicyd's rules give every process a permission for untrusted files in a directory. The first match decides."""
+    """Return whether fapolicyd's rules give every process a permission for untrusted files in a directory.
+
+    The first match decides.
+    """
     for decision, given, target in RULE.findall(rules):
         if (given or "open") not in (permission, "any"):
             continue
@@ -53,24 +60,40 @@ def allows(rules: str, permission: str, directory: str) -> bool:
 
 
 def restore_labels(module: AnsibleModule, paths: t.Iterable[str]) -> None:
-    """Give the server's own directories and files their SELinux labels. Call this after they were written, and before a start."""
+    """Give the server's own directories and files their SELinux labels.
+
+    Call this after they were written, and before a start.
+    """
     program = module.get_bin_path("restorecon") if os.path.exists(SELINUX) else None
     existing = list(filter(os.path.exists, paths))
     if program and existing:
         status, output, error = module.run_command([program, "-R", *existing])
         if status:
-            module.warn(f"the SELinux labels were not restored: {' '.join((error or output).split())[-300:]}. Run restorecon -R by hand")
+            module.warn(
+                f"the SELinux labels were not restored: {' '.join((error or output).split())[-300:]}. Run restorecon "
+                "-R by hand"
+            )
 
 
 def warnings(product: Product, audit_directories: t.Iterable[str]) -> list[str]:
-    """Return the warnings about this host for the inspection. `audit_directories` hold the audit logs that logrotate manages."""
+    """Return the warnings about this host for the inspection.
+
+    `audit_directories` hold the audit logs that logrotate manages.
+    """
     found = []
     if text_of(FIPS).strip() == "1":
-        cause = "brings its own OpenSSL and uses bcrypt" if product == HOLDFAST else "does not use the system's cryptography"
-        found.append(f"this host is in FIPS mode, but that does not make the server compliant, because {product.name} {cause}")
+        cause = (
+            "brings its own OpenSSL and uses bcrypt"
+            if product == HOLDFAST
+            else "does not use the system's cryptography"
+        )
+        found.append(
+            f"this host is in FIPS mode, but that does not make the server compliant, because {product.name} {cause}"
+        )
     if text_of(SELINUX).strip() == "1":
         found += [
-            f"SELinux may keep logrotate from rotating the audit log in {directory}. Move it below /var/log, or label it var_log_t"
+            f"SELinux may keep logrotate from rotating the audit log in {directory}. Move it below /var/log, or label "
+            "it var_log_t"
             for directory in sorted(set(audit_directories))
             if not f"{directory}/".startswith("/var/log/")
         ]

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""A reader for the HCL or JSON of a server's configuration. It does no I/O, and its errors quote nothing of the text."""
+"""A reader for the HCL or JSON of a server's configuration.
+
+It does no I/O, and its errors quote nothing of the text.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +90,9 @@ class _Parser:
                 elements.append(self._value(depth + 1))
                 self._take(",")
             return sum((values for values, _body in elements), ()), sum((body for _values, body in elements), ())
-        token = self._take("string", "heredoc", "number", *(["word"] if self._left[-1].text in ("true", "false") else []))
+        token = self._take(
+            "string", "heredoc", "number", *(["word"] if self._left[-1].text in ("true", "false") else [])
+        )
         if token is None:
             raise self._error("a value; a string needs double quotes")
         return (_unescaped(token.text) if token.kind == "string" else token.text,), ()
@@ -110,7 +115,10 @@ def parse(text: str | None) -> tuple[Item, ...]:
 
 
 def read(text: str) -> tuple[Item, ...]:
-    """Return the top-level items of a configuration in HCL or JSON. Raises RaftError with the number of the first invalid line."""
+    """Return the top-level items of a configuration in HCL or JSON.
+
+    Raises RaftError with the number of the first invalid line.
+    """
     if not normalized(text).lstrip().startswith("{"):
         return parse(text)
     try:
@@ -124,7 +132,10 @@ def _items(value: t.Any) -> tuple[Item, ...]:
     if isinstance(value, list):
         return tuple(item for element in value for item in _items(element))
     pairs = value.items() if isinstance(value, dict) else ()
-    return tuple(Item(name, (), (inner if isinstance(inner, str) else json.dumps(inner),), _items(inner)) for name, inner in pairs)
+    return tuple(
+        Item(name, (), (inner if isinstance(inner, str) else json.dumps(inner),), _items(inner))
+        for name, inner in pairs
+    )
 
 
 def value_of(items: t.Iterable[Item], name: str) -> str:

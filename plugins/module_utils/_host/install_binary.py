@@ -24,7 +24,9 @@ MARK = ".complete"
 
 
 class Program:
-    """The installer for OpenBao and Vault, which extracts the binary from a release file. It implements `installer.Server`.
+    """The installer for OpenBao and Vault, which extracts the binary from a release file.
+
+    It implements `installer.Server`.
 
     An installation's marker file, `.complete`, contains the hash of its binary.
     """
@@ -43,14 +45,14 @@ class Program:
         what = f"{wanted.server} {wanted.version}"
         if wanted.processor != host:
             raise Refused(
-                f"holdfast_release is {what} for the processor {wanted.processor}, and this host has {host}: set it to the file for this "
-                "host's processor, as a host variable. Nothing was changed"
+                f"holdfast_release is {what} for the processor {wanted.processor}, and this host has {host}: set it to "
+                "the file for this host's processor, as a host variable. Nothing was changed"
             )
         name = f"{self._kind.word}-{wanted.version}"
         if text_of(f"{self._prefix}/{name}/{MARK}") not in ("", wanted.digest):
             raise Refused(
-                f"holdfast_release is another build of {what} than the one in {self._prefix}/{name}: add something to the version in the "
-                f"name of the file, such as {wanted.version}+2. Nothing was changed"
+                f"holdfast_release is another build of {what} than the one in {self._prefix}/{name}: add something to "
+                f"the version in the name of the file, such as {wanted.version}+2. Nothing was changed"
             )
         return name
 

@@ -59,7 +59,10 @@ class Python:
 
     @classmethod
     def find(cls, module: AnsibleModule, name: str, installation: str) -> Python:
-        """Return the interpreter `name`. For the default, return that of an existing installation, or else the first suitable one."""
+        """Return the interpreter `name`.
+
+        For the default, return that of an existing installation, or else the first suitable one.
+        """
         if name != DEFAULT_PYTHON:
             return cls.of(module, name)
         with contextlib.suppress(RaftError):
@@ -70,9 +73,9 @@ class Python:
                 if (found := cls.of(module, candidate)).is_final:
                     return found
         raise NoPython(
-            f"the holdfast server needs Python {'.'.join(map(str, MIN_PYTHON))} or later, and no release candidate. This host has none as "
-            f"{', '.join((name, *OTHER_PYTHONS))}. Nothing was changed. Install one and name it in holdfast_node_python, or deploy OpenBao "
-            "with holdfast_release"
+            f"the holdfast server needs Python {'.'.join(map(str, MIN_PYTHON))} or later, and no release candidate. "
+            f"This host has none as {', '.join((name, *OTHER_PYTHONS))}. Nothing was changed. Install one and name it "
+            "in holdfast_node_python, or deploy OpenBao with holdfast_release"
         )
 
     @classmethod
@@ -80,7 +83,10 @@ class Python:
         """Inspect the interpreter `name`. Raises RaftError if it is missing, broken or too old."""
         path = shutil.which(os.path.expanduser(name))
         if path is None:
-            raise RaftError(f"there is no Python interpreter {name} on this host; name one with holdfast_node_python. Nothing was changed")
+            raise RaftError(
+                f"there is no Python interpreter {name} on this host; name one with holdfast_node_python. Nothing was "
+                "changed"
+            )
         status, output, error = module.run_command([path, "-I", "-c", PROBE_SCRIPT])
         try:
             about = json.loads(output.strip().splitlines()[-1]) if status == 0 else {}
@@ -88,24 +94,38 @@ class Python:
             about = {}
         if not about:
             last = (error or output).strip().splitlines()[-1:]
-            raise RaftError(f"{name} is not a working Python interpreter ({''.join(last) or f'status {status}'}). Nothing was changed")
+            raise RaftError(
+                f"{name} is not a working Python interpreter ({''.join(last) or f'status {status}'}). Nothing was "
+                "changed"
+            )
         if tuple(about["version"][:2]) < MIN_PYTHON:
             raise RaftError(
                 f"the host has Python {'.'.join(map(str, about['version'][:3]))} as {name}; the node needs "
-                f"{'.'.join(map(str, MIN_PYTHON))} or later. Nothing was changed. Name another interpreter with holdfast_node_python"
+                f"{'.'.join(map(str, MIN_PYTHON))} or later. Nothing was changed. Name another interpreter with "
+                "holdfast_node_python"
             )
-        return cls(path, about["soabi"], about["target"], tuple(about.get("places", ())), about["version"][3:] in ([], ["final"]))
+        return cls(
+            path,
+            about["soabi"],
+            about["target"],
+            tuple(about.get("places", ())),
+            about["version"][3:] in ([], ["final"]),
+        )
 
 
 class Holdfast:
-    """The installer for holdfast, which creates a Python environment from its archive. It implements `installer.Server`."""
+    """The installer for holdfast, which creates a Python environment from its archive.
+
+    It implements `installer.Server`.
+    """
 
     def __init__(self, module: AnsibleModule, prefix: str) -> None:
         self._module, self._prefix, self._version = module, prefix, module.params["_given"]["version"]
 
     @functools.cached_property
     def _python(self) -> Python:
-        if self._module.params["_given"].get("gets_python"):  # This is a dry run, and the real one installs the package first.
+        # This is a dry run, and the real one installs the package first.
+        if self._module.params["_given"].get("gets_python"):
             return Python(PYTHON_PACKAGE, PYTHON_PACKAGE, "", ())
         return Python.find(self._module, self._module.params["python"], f"{self._prefix}/current")
 
@@ -122,9 +142,17 @@ class Holdfast:
         return self._python.places
 
     def works(self, home: str) -> bool:
-        """Return whether the installation can import holdfast. A system upgrade may have removed or replaced its interpreter."""
+        """Return whether the installation can import holdfast.
+
+        A system upgrade may have removed or replaced its interpreter.
+        """
         try:
-            return bool(self._module.run_command([f"{home}/bin/python", "-I", "-c", "import holdfast"], handle_exceptions=False)[0] == 0)
+            return bool(
+                self._module.run_command(
+                    [f"{home}/bin/python", "-I", "-c", "import holdfast"], handle_exceptions=False
+                )[0]
+                == 0
+            )
         except OSError:
             return False
 

@@ -4,8 +4,8 @@
 
 """Inspection, installation, restart and removal of one node on one host.
 
-The files on disk match the running process. An outdated node keeps its old files and version until it is deliberately restarted, because
-a crash would otherwise activate the new ones. A failed restart is rolled back.
+The files on disk match the running process. An outdated node keeps its old files and version until it is deliberately
+restarted, because a crash would otherwise activate the new ones. A failed restart is rolled back.
 """
 
 from __future__ import annotations
@@ -27,13 +27,33 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config, conflicts, facts, hardening, logrotate
+from ansible_collections.holdfast.raft.plugins.module_utils._host import (
+    audit,
+    config,
+    conflicts,
+    facts,
+    hardening,
+    logrotate,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
-from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, keep, kept_text, restore_backup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import (
+    Changes,
+    Owner,
+    amend,
+    keep,
+    kept_text,
+    restore_backup,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import Holdfast
 from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import Server
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import CLUSTER, LEFT, check_kind, kind_here, reason_to_keep
+from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import (
+    CLUSTER,
+    LEFT,
+    check_kind,
+    kind_here,
+    reason_to_keep,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
 from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import startup_error
@@ -49,7 +69,10 @@ NOT_SWITCHED = "the server could not be switched to its new configuration or ver
 
 
 class ArchiveNeeded(Exception):
-    """A signal that the version is not installed and its archive is not on this host yet. `target` is the platform to build it for."""
+    """A signal that the version is not installed and its archive is not on this host yet.
+
+    `target` is the platform to build it for.
+    """
 
     def __init__(self, target: str) -> None:
         super().__init__(target)
@@ -95,8 +118,8 @@ class Node:
     def present(self, switch: bool, always: bool = False, starts: bool = True) -> Result:
         """Install, configure and start the node.
 
-        With `switch`, an outdated node is restarted. With `always`, any running node is restarted. Without `starts`, a stopped node stays
-        stopped.
+        With `switch`, an outdated node is restarted. With `always`, any running node is restarted. Without `starts`, a
+        stopped node stays stopped.
 
         Raises ArchiveNeeded before anything is installed, and RaftError.
         """
@@ -127,7 +150,9 @@ class Node:
         self._configure_logrotate()
         hashes = (self._service.running() or "").split("-"), start.digest.split("-")
         # A server that has data ignores retry_join, so changed stanzas can wait for its next start.
-        outdated = found["running"] and (hashes[0][0] != hashes[1][0] or (not found["has_data"] and hashes[0] != hashes[1]))
+        outdated = found["running"] and (
+            hashes[0][0] != hashes[1][0] or (not found["has_data"] and hashes[0] != hashes[1])
+        )
         restarted = found["running"] and (always or (outdated and switch))
         if restarted:
             self.changes.do("restart", lambda: self._switch(start, texts))
@@ -170,9 +195,11 @@ class Node:
         return lines
 
     def _change(self, home: str, wanted: str, pending: bool) -> str:
-        """Return an ID for the change that the next restart applies or, unless one is `pending`, that the last restart has applied.
+        """Return an ID for the change that the next restart applies or, unless one is `pending`, that the last restart
+        has applied.
 
-        Return "" if there is none, or if it cannot be undone after another server has led, because it concerns the version or the seal.
+        Return "" if there is none, or if it cannot be undone after another server has led, because it concerns the
+        version or the seal.
         """
         files = (self.paths.configuration, self._service.files[0])
         before, service = (facts.text_of(file) if pending else kept_text(self.paths.kept, file) for file in files)
@@ -182,18 +209,24 @@ class Node:
         return hashlib.sha256(repr([sorted(old - new), sorted(new - old)]).encode()).hexdigest()[:12]
 
     def _seal(self, configuration: str) -> blocks.HostSeal:
-        """Return the seal blocks of this server's current configuration and of the new `configuration`, without their secrets."""
+        """Return the seal blocks of this server's current configuration and of the new `configuration`, without their
+        secrets.
+        """
         variables = config.variables(self.options)
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
         return blocks.HostSeal(
             configured=blocks.describe(facts.text_of(self.paths.configuration)),
             wanted=None if elsewhere else blocks.describe(configuration),
-            missing=[] if missing and self._service.altered else missing,  # A drop-in file of the unit may set the variables.
+            # A drop-in file of the unit may set the variables.
+            missing=[] if missing and self._service.altered else missing,
         )
 
     def renewed(self) -> Result:
-        """Replace the certificates of an installed node, and let a running one load them. Raise RaftError if it does not."""
+        """Replace the certificates of an installed node, and let a running one load them.
+
+        Raise RaftError if it does not.
+        """
         found = self.inspect()
         if not found["certificate"]:
             raise Refused(f"there is no {self.paths.certificate} to renew. Install the server first")
@@ -203,12 +236,17 @@ class Node:
             deadline = time.monotonic() + RELOAD_TIMEOUT_S
             while not self.changes.dry and self._serves_old_certificate():
                 if time.monotonic() > deadline:
-                    raise RaftError(f"the server has not loaded its new certificate. See its log: {self._service.log_command}")
+                    raise RaftError(
+                        f"the server has not loaded its new certificate. See its log: {self._service.log_command}"
+                    )
                 time.sleep(0.2)
         return found
 
     def previous(self) -> Result:
-        """Roll back to the previous configuration and version. Do nothing if there are none, or if rollback is disabled."""
+        """Roll back to the previous configuration and version.
+
+        Do nothing if there are none, or if rollback is disabled.
+        """
         if os.path.exists(self.paths.kept) and self.options["way_back"]:
             self.changes.do("back", self._roll_back)
         return self.inspect()
@@ -221,8 +259,8 @@ class Node:
     def absent(self) -> Result:
         """Stop the node and remove its files, leaving other software untouched.
 
-        With the host's last instance, also remove the installed versions, empty directories and the account. If the server is not
-        removed, for example because of `remove_only`, `kept` in the result gives the reason.
+        With the host's last instance, also remove the installed versions, empty directories and the account. If the
+        server is not removed, for example because of `remove_only`, `kept` in the result gives the reason.
         """
         found = self.inspect()
         only = self.options["remove_only"]
@@ -240,9 +278,9 @@ class Node:
         left = [] if self.changes.dry else _processes(f"-config={paths.configuration}")
         if left:
             raise Refused(
-                f"the node still runs (PID {left[0]}), but was not started by {'systemd' if self._systemd else 'the supervisor'}; "
-                "its data were not "
-                "removed. Set holdfast_node_service_manager to the manager that runs it, or stop it"
+                f"the node still runs (PID {left[0]}), but was not started by "
+                f"{'systemd' if self._systemd else 'the supervisor'}; its data were not removed. Set "
+                "holdfast_node_service_manager to the manager that runs it, or stop it"
             )
         self._remove_logrotate_file()
         # Remove the configuration last. If a removal fails, the next run needs it to identify the server.
@@ -262,15 +300,17 @@ class Node:
         options, there = self.options, found["storage"] if found["has_data"] else ""
         if options["audit_log_days"] < -1:
             raise Refused(
-                "holdfast_node_audit_log_days must be a number of days, -1 to keep all, or 0 for no rotation. Nothing was changed"
+                "holdfast_node_audit_log_days must be a number of days, -1 to keep all, or 0 for no rotation. Nothing "
+                "was changed"
             )
         if not options["_given"].get("looks"):
             check_kind(self._module.params, self.kind)
         wanted = "raft" if options["storage"] == "raft" else f"{options['storage']} {options['postgresql_table']}"
         if there and there != wanted:
             raise Refused(
-                f"holdfast_storage: this server's cluster has its data in {_place(there)}, and the inventory says {_place(wanted)}. Data "
-                "does not move from one storage to another: build a new cluster for that, under another name. Nothing was changed"
+                f"holdfast_storage: this server's cluster has its data in {_place(there)}, and the inventory says "
+                f"{_place(wanted)}. Data does not move from one storage to another: build a new cluster for that, "
+                "under another name. Nothing was changed"
             )
         looks = options["_given"].get("looks")
         other = "" if looks else conflicts.find_conflict(options, self.paths, self._service.pid, self._service.unit)
@@ -301,7 +341,9 @@ class Node:
         """
         options, paths = self.options, self.paths
         package = options["_given"]
-        self._server: Server = Holdfast(self._module, self.prefix) if self.kind == HOLDFAST else Program(self._module, self.prefix)
+        self._server: Server = (
+            Holdfast(self._module, self.prefix) if self.kind == HOLDFAST else Program(self._module, self.prefix)
+        )
         home = f"{self.prefix}/{self._server.name}"
         given = config.variables(options)
         stanzas = config.joins(options, paths)
@@ -316,11 +358,16 @@ class Node:
         secret = config.environment_digest({**given, **({"": protected} if protected else {})}, options["node_id"])
         started_with = "\0".join((bare, home, unit(""), secret))
         digest = hashlib.sha256(started_with.encode()).hexdigest()
-        self._digest_without_new_defaults = hashlib.sha256(config.without_new_defaults(started_with).encode()).hexdigest()
+        self._digest_without_new_defaults = hashlib.sha256(
+            config.without_new_defaults(started_with).encode()
+        ).hexdigest()
         digest += f"-{hashlib.sha256(json.dumps(stanzas, sort_keys=True).encode()).hexdigest()[:8]}"
         listen = config.Addresses.of(options).listen
         start = Start(home, self._account if options["create_user"] else "", bool(given), digest, listen)
-        texts = {paths.environment: config.environment_file(given), paths.configuration: config.configuration(options, paths, stanzas)}
+        texts = {
+            paths.environment: config.environment_file(given),
+            paths.configuration: config.configuration(options, paths, stanzas),
+        }
         if self._systemd:
             texts[paths.unit_file] = unit(digest)
         return start, texts
@@ -336,11 +383,17 @@ class Node:
         self.changes.do(f"version {os.path.basename(home)}", lambda: self._run_installer(archive, home))
 
     def _works(self, home: str) -> bool:
-        """Return whether the server can run from `home`. Its Python interpreter may be gone, or inaccessible to the server."""
+        """Return whether the server can run from `home`.
+
+        Its Python interpreter may be gone, or inaccessible to the server.
+        """
         return self._server.works(home) and not self._access_error(home, [f"{home}/bin/python"])
 
     def _run_installer(self, archive: str, home: str) -> None:
-        """Install the server from `archive` into `home`. A broken installation there is first marked incomplete, so that it is rebuilt."""
+        """Install the server from `archive` into `home`.
+
+        A broken installation there is first marked incomplete, so that it is rebuilt.
+        """
         mark = f"{home}/.complete"
         if os.path.exists(mark) and not self._works(home):
             with contextlib.suppress(FileNotFoundError):  # another instance of this host was faster
@@ -360,10 +413,17 @@ class Node:
     def _server_owner(self, mode: int) -> Owner:
         """Return the ownership for a file that belongs to the server's account."""
         options = self.options
-        return Owner(options["user"], options["group"] or options["user"], mode) if options["create_user"] else Owner(None, None, mode)
+        return (
+            Owner(options["user"], options["group"] or options["user"], mode)
+            if options["create_user"]
+            else Owner(None, None, mode)
+        )
 
     def _group(self) -> str:
-        """Return the group that the process runs with. Under the supervisor, it is always the account's primary group."""
+        """Return the group that the process runs with.
+
+        Under the supervisor, it is always the account's primary group.
+        """
         wanted = str(self.options["group"] or self.options["user"])
         if self._systemd:
             return wanted
@@ -381,15 +441,20 @@ class Node:
         wanted = {options["config_dir"]: self._owner(0o750), options["data_dir"]: own}
         instance = {paths.config: self._owner(0o750), paths.data: own}
         if not self._systemd:
-            # The supervisor runs as root and trusts the content of these directories, so the server must not be able to write there.
+            # The supervisor runs as root and trusts the content of these directories, so the server must not be able to
+            # write there.
             its = Owner("root", "root", 0o700) if options["create_user"] else Owner(None, None, 0o700)
             wanted.update({options["run_dir"]: its, options["log_dir"]: its})
             instance.update({paths.run: its, paths.log: its})
         for directory, owner in wanted.items():
-            # Leave existing directories alone, because they may be shared, like /var/log. An exception is a supervisor directory that an
-            # earlier version gave to the server's account.
+            # Leave existing directories alone, because they may be shared, like /var/log. An exception is a supervisor
+            # directory that an earlier version gave to the server's account.
             supervised = not self._systemd and directory in (options["run_dir"], options["log_dir"])
-            if not os.path.isdir(directory) or (supervised and self._has_account(directory)) or is_orphaned(directory, owner.mode):
+            if (
+                not os.path.isdir(directory)
+                or (supervised and self._has_account(directory))
+                or is_orphaned(directory, owner.mode)
+            ):
                 changes.directory(directory, owner)
         for directory, owner in instance.items():
             changes.directory(directory, owner)
@@ -404,7 +469,10 @@ class Node:
                 if not os.path.isdir(directory):
                     changes.directory(directory, Owner("root", "root", 0o755))
             changes.file(
-                self._needrestart_file, config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str
+                self._needrestart_file,
+                config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word),
+                Owner("root", "root", 0o644),
+                shown=str,
             )
             there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
             if not there and os.path.isdir(COMMANDS):
@@ -412,7 +480,11 @@ class Node:
 
     def _write_certificates(self) -> None:
         options, paths, changes = self.options, self.paths, self.changes
-        for path, name in ((paths.ca, "tls_ca_content"), (paths.certificate, "tls_cert_content"), (paths.key, "tls_key_content")):
+        for path, name in (
+            (paths.ca, "tls_ca_content"),
+            (paths.certificate, "tls_cert_content"),
+            (paths.key, "tls_key_content"),
+        ):
             if options[name]:
                 changes.file(path, options[name], self._owner(0o640))
 
@@ -424,12 +496,18 @@ class Node:
     def _configure_logrotate(self) -> None:
         """Write the logrotate file for the audit logs, or remove it if there is nothing to rotate."""
         options, root = self.options, Owner(None, None, 0o644)
-        files = logrotate.files_to_rotate(options, self.paths) if options["audit_log_days"] and self._is_system_service else []
+        files = (
+            logrotate.files_to_rotate(options, self.paths)
+            if options["audit_log_days"] and self._is_system_service
+            else []
+        )
         if not files:
             self._remove_logrotate_file()
             return
         if not (facts.text_of(logrotate.path_of(self.paths)) or config.MANAGED).startswith(config.MANAGED):
-            self._module.warn(f"{logrotate.path_of(self.paths)} is your own file, and does not rotate {files[0]}: add that log to it")
+            self._module.warn(
+                f"{logrotate.path_of(self.paths)} is your own file, and does not rotate {files[0]}: add that log to it"
+            )
             return
         if not os.path.isdir(logrotate.DIRECTORY):
             self.changes.directory(logrotate.DIRECTORY, root._replace(mode=0o755))
@@ -437,7 +515,10 @@ class Node:
         text = logrotate.render(files, options, self.paths, owner, self._systemd)
         written = self.changes.file(logrotate.path_of(self.paths), text, root, shown=str)
         if written and not self.changes.dry and not self._module.get_bin_path("logrotate"):
-            self._module.warn("logrotate is not installed, so the audit log grows until its disk is full: install the package logrotate")
+            self._module.warn(
+                "logrotate is not installed, so the audit log grows until its disk is full: install the package "
+                "logrotate"
+            )
 
     def _remove_logrotate_file(self) -> None:
         path = logrotate.path_of(self.paths)
@@ -458,7 +539,10 @@ class Node:
         return f"{config.NEEDRESTART[-1]}/{self.kind.word}.conf"
 
     def _has_account(self, directory: str) -> bool:
-        """Return whether `directory` belongs to the server's own operating system account. Return False if that is root or missing."""
+        """Return whether `directory` belongs to the server's own operating system account.
+
+        Return False if that is root or missing.
+        """
         try:
             account = pwd.getpwnam(self.options["user"]).pw_uid if self.options["create_user"] else 0
         except KeyError:
@@ -488,7 +572,9 @@ class Node:
         shutil.rmtree(paths.kept)  # there was no restart, so there is nothing to roll back
 
     def _serves_old_certificate(self) -> bool:
-        """Return whether the running server presents a TLS certificate other than the desired one, as after an interrupted run."""
+        """Return whether the running server presents a TLS certificate other than the desired one, as after an
+        interrupted run.
+        """
         wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
         return bool(wanted) and facts.served(config.Addresses.of(self.options).listen) not in ("", wanted)
 
@@ -502,7 +588,9 @@ class Node:
                 self.changes.file(path, text, owner) if text else self.changes.no_file(path)
             else:
                 secret = config.hidden(text) != text
-                self.changes.file(path, text, self._server_owner(0o600) if secret else self._owner(0o640), shown=config.hidden)
+                self.changes.file(
+                    path, text, self._server_owner(0o600) if secret else self._owner(0o640), shown=config.hidden
+                )
         if self.changes.done and not self.changes.dry:
             hardening.restore_labels(self._module, [self.prefix, paths.config, paths.data, *texts])
 
@@ -519,9 +607,10 @@ class Node:
         except (RaftError, OSError) as exc:
             if stopped and not self.options["way_back"]:
                 raise RaftError(
-                    "the server failed to start with its new version and stays down. It was not rolled back, because the old version "
-                    f"cannot follow a leader that runs the newer one. The reason: {exc}. Correct that, and run again. The only way to "
-                    "roll back is to restore a snapshot from before the upgrade into a new cluster"
+                    "the server failed to start with its new version and stays down. It was not rolled back, because "
+                    f"the old version cannot follow a leader that runs the newer one. The reason: {exc}. Correct that, "
+                    "and run again. The only way to roll back is to restore a snapshot from before the upgrade into a "
+                    "new cluster"
                 ) from exc
             now = "runs with the old ones"
             if restore_backup(paths.kept) and stopped:
@@ -564,8 +653,8 @@ def _raise_if_not_removed(faults: list[str]) -> None:
     """Raise RaftError if any paths could not be removed."""
     if faults:
         raise RaftError(
-            f"the node was stopped, but these paths could not be removed: {shortened(faults, MAX_LISTED_PATHS)}. Make them "
-            "removable, and run again"
+            f"the node was stopped, but these paths could not be removed: {shortened(faults, MAX_LISTED_PATHS)}. Make "
+            "them removable, and run again"
         )
 
 

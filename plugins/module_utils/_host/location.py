@@ -19,7 +19,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import kind_here
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Systemd
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import UNIT_PROPERTIES, Settings, read_environment
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import (
+    UNIT_PROPERTIES,
+    Settings,
+    read_environment,
+)
 
 # The defaults of holdfast_node's options that say where a server is.
 DEFAULTS = {**config.NAMED, "instance": "default", "cluster_name": "holdfast", "service_manager": "auto"}
@@ -47,14 +51,19 @@ class Installation:
 
     @property
     def configured_data_dir(self) -> str:
-        """Return the `path` of the Raft storage if it is absolute, even if that directory is missing. Otherwise return ""."""
+        """Return the `path` of the Raft storage if it is absolute, even if that directory is missing.
+
+        Otherwise return "".
+        """
         found = self.settings.raft("path")
         return found.rstrip("/") if os.path.isabs(found) else ""
 
     @property
     def audit_blocks(self) -> dict[str, dict[str, t.Any]]:
         """Return the audit devices that the configuration declares, without their secrets."""
-        return masked({path: device for file in self.settings.files for path, device in audit.declared(text_of(file)).items()})
+        return masked(
+            {path: device for file in self.settings.files for path, device in audit.declared(text_of(file)).items()}
+        )
 
     @property
     def node_id(self) -> str:
@@ -64,7 +73,10 @@ class Installation:
 
 
 def locate(module: AnsibleModule) -> Installation:
-    """Find the server that the option `location` describes. With `service`, it is one that this collection did not install."""
+    """Find the server that the option `location` describes.
+
+    With `service`, it is one that this collection did not install.
+    """
     location = {name: value for name, value in module.params["location"].items() if value}
     return _unmanaged(module, location) if "service" in location else _managed(module, {**DEFAULTS, **location})
 
@@ -72,13 +84,19 @@ def locate(module: AnsibleModule) -> Installation:
 def _managed(module: AnsibleModule, location: config.Options) -> Installation:
     product = kind_here(location)
     options = config.named(location, product)
-    paths, prefix, manager = config.InstancePaths.of(options, product), options["prefix"].rstrip("/"), options["service_manager"]
+    paths, prefix, manager = (
+        config.InstancePaths.of(options, product),
+        options["prefix"].rstrip("/"),
+        options["service_manager"],
+    )
     program = f"{prefix}/current/bin/{product.program}"
     has_systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
     environment = _of_unit(module, paths.unit).environment if has_systemd else read_environment([paths.environment])
     settings = Settings.of_files(program, [paths.configuration], environment)
     if has_systemd:
-        return Installation(Systemd(module, paths), paths.unit, settings, paths.data, _systemd_commands(paths.unit), program)
+        return Installation(
+            Systemd(module, paths), paths.unit, settings, paths.data, _systemd_commands(paths.unit), program
+        )
     service = Process(module, paths, prefix)
     supervisor = [sys.executable, "-I", f"{prefix}/current/libexec/supervise.py"]
     commands = {verb: shlex.join([*supervisor, verb, "--run", paths.run]) for verb in ("stop", "reload")}
@@ -91,7 +109,9 @@ def _unmanaged(module: AnsibleModule, location: config.Options) -> Installation:
     found = settings.raft("path")
     data_dir = location.get("storage_path") or (found if os.path.isabs(found) and os.path.isdir(found) else "")
     paths = config.InstancePaths(config="", data=data_dir, run="", log="", unit=unit)
-    return Installation(Systemd(module, paths), unit, settings, data_dir.rstrip("/"), _systemd_commands(unit), settings.program)
+    return Installation(
+        Systemd(module, paths), unit, settings, data_dir.rstrip("/"), _systemd_commands(unit), settings.program
+    )
 
 
 def _of_unit(module: AnsibleModule, unit: str) -> Settings:
@@ -100,4 +120,8 @@ def _of_unit(module: AnsibleModule, unit: str) -> Settings:
 
 def _systemd_commands(unit: str) -> dict[str, str]:
     name = shlex.quote(unit)
-    return {"stop": f"systemctl stop {name}", "reload": f"systemctl reload {name}", "log": f"journalctl -u {name} -n 50"}
+    return {
+        "stop": f"systemctl stop {name}",
+        "reload": f"systemctl reload {name}",
+        "log": f"journalctl -u {name} -n 50",
+    }

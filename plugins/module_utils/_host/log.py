@@ -20,13 +20,23 @@ MAX_QUOTE = 300  # characters
 SETUP_FAILED = "post-unseal setup failed"  # OpenBao and Vault log this when an elected server cannot become active.
 CAUSES = (SETUP_FAILED, "failed to unseal", "seal does not work", "panic")  # These count even as a warning.
 # A healthy server logs these while another one is down.
-SYMPTOMS = ("failed to heartbeat", "failed to make requestvote", "failed to appendentries", "failed to pipeline", "forward", "peer")
+SYMPTOMS = (
+    "failed to heartbeat",
+    "failed to make requestvote",
+    "failed to appendentries",
+    "failed to pipeline",
+    "forward",
+    "peer",
+)
 STANDARD = re.compile(r"(\d{4}-\S+?)(?:([+-]\d\d):?(\d\d))? +\[(\w+)\] +(.*)", re.DOTALL)
 PLAIN_ERROR = re.compile(r"(?i)error\b|fatal\b|panic\b|.*failed with result")
 
 
 class Entry(t.NamedTuple):
-    """One entry of a log. `time` is None for a line without one, such as the last words of a server that cannot start."""
+    """One entry of a log.
+
+    `time` is None for a line without one, such as the last words of a server that cannot start.
+    """
 
     time: float | None
     level: str
@@ -34,7 +44,10 @@ class Entry(t.NamedTuple):
 
 
 def errors_in(lines: t.Sequence[str], now: float) -> list[str]:
-    """Return the recent errors that best explain a failure, the best one first. `now` is the Unix time of the server's host."""
+    """Return the recent errors that best explain a failure, the best one first.
+
+    `now` is the Unix time of the server's host.
+    """
     entries = [_parse(text) for text in re.split(r"\n(?!\s)", "\n".join(lines))]  # An indented line continues an entry.
     newest: dict[str, tuple[int, int, str]] = {}
     for number, entry in enumerate(entries):
@@ -53,7 +66,9 @@ def _parse(text: str) -> Entry:
     with contextlib.suppress(ValueError, KeyError, TypeError):
         found = dict(json.loads(text))
         parts = (found.get(name) for name in ("@module", "@message", "error", "err"))
-        return Entry(unix_time(found["@timestamp"]), str(found["@level"]), _one_line(": ".join(map(str, filter(None, parts)))))
+        return Entry(
+            unix_time(found["@timestamp"]), str(found["@level"]), _one_line(": ".join(map(str, filter(None, parts))))
+        )
     if match := STANDARD.fullmatch(text):
         moment, hours, minutes, level, message = match.groups()
         return Entry(unix_time(f"{moment}{hours}:{minutes}" if hours else moment), level.lower(), _one_line(message))

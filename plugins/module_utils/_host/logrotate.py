@@ -20,8 +20,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
 DIRECTORY = "/etc/logrotate.d"
-# The file is renamed, and the server writes to it until SIGHUP makes it create a new one. It is therefore compressed a day later.
-# Copying and truncating would lose entries.
+# The file is renamed, and the server writes to it until SIGHUP makes it create a new one. It is therefore compressed a
+# day later. Copying and truncating would lose entries.
 TEMPLATE = """{managed}
 {files} {{
   su {user} {group}
@@ -47,7 +47,9 @@ def path_of(paths: config.InstancePaths) -> str:
 
 
 def files_to_rotate(options: config.Options, paths: config.InstancePaths) -> list[str]:
-    """Return the server's audit logs, except those that logrotate knows already, because it rejects a second entry for a file."""
+    """Return the server's audit logs, except those that logrotate knows already, because it rejects a second entry for
+    a file.
+    """
     logs = {device.file for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory}
     taken = list(_other_patterns(path_of(paths)))
     return sorted(log for log in logs if not any(_matches(log, pattern) for pattern in taken))
@@ -59,7 +61,10 @@ def _matches(path: str, pattern: str) -> bool:
 
 
 def _other_patterns(own: str) -> t.Iterator[str]:
-    """Yield the log files that other logrotate files name. If instances share a log, the one that sorts first rotates it."""
+    """Yield the log files that other logrotate files name.
+
+    If instances share a log, the one that sorts first rotates it.
+    """
     for path in (f"{os.path.dirname(DIRECTORY)}/logrotate.conf", *glob.glob(f"{DIRECTORY}/*")):
         text = text_of(path)
         if path < own or not text.startswith(config.MANAGED):
@@ -67,7 +72,9 @@ def _other_patterns(own: str) -> t.Iterator[str]:
                 yield from ("".join(forms) for forms in re.findall(r""""([^"]*)"|'([^']*)'|(\S+)""", line))
 
 
-def render(files: t.Sequence[str], options: config.Options, paths: config.InstancePaths, owner: tuple[str, str], systemd: bool) -> str:
+def render(
+    files: t.Sequence[str], options: config.Options, paths: config.InstancePaths, owner: tuple[str, str], systemd: bool
+) -> str:
     """Return the logrotate file. `owner` is the server's account and group."""
     patterns = (re.sub(r'["\\\n]', "?", glob.escape(file)) for file in files)
     return TEMPLATE.format(
@@ -81,12 +88,21 @@ def render(files: t.Sequence[str], options: config.Options, paths: config.Instan
 
 
 def _reload_units(paths: config.InstancePaths) -> str:
-    """Return the command that sends SIGHUP to the product's running instances under systemd. Several of them may share a log."""
+    """Return the command that sends SIGHUP to the product's running instances under systemd.
+
+    Several of them may share a log.
+    """
     units = f"grep -lxF {shlex.quote(config.MANAGED)} {config.SYSTEMD}/{paths.kind.word}*.service"
-    return f'for unit in $({units}); do ! systemctl is-active --quiet "${{unit##*/}}" || systemctl reload "${{unit##*/}}"; done'
+    return (
+        f'for unit in $({units}); do ! systemctl is-active --quiet "${{unit##*/}}" || systemctl reload '
+        '"${unit##*/}"; done'
+    )
 
 
 def _reload_processes(options: config.Options) -> str:
-    """Return the command that sends SIGHUP to the running instances under the supervisor. Several of them may share a log."""
+    """Return the command that sends SIGHUP to the running instances under the supervisor.
+
+    Several of them may share a log.
+    """
     supervisor = shlex.join([sys.executable, "-I", f"{options['prefix'].rstrip('/')}/current/libexec/supervise.py"])
     return f'for run in {shlex.quote(options["run_dir"])}/*/; do {supervisor} reload --run "$run" >/dev/null; done'

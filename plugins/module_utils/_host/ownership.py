@@ -25,7 +25,8 @@ HERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
 def kind_here(options: Options) -> Product:
-    """Return the product (holdfast, OpenBao or Vault) that is installed on this host for the cluster, or holdfast if there is none.
+    """Return the product (holdfast, OpenBao or Vault) that is installed on this host for the cluster, or holdfast if
+    there is none.
 
     It is read from the configuration files, because the inventory may no longer specify it.
     """
@@ -33,23 +34,29 @@ def kind_here(options: Options) -> Product:
 
 
 def check_kind(options: Options, wanted: Product) -> None:
-    """Raise Refused if this host has a server of another product than `wanted` with the same cluster name or configuration directory.
+    """Raise Refused if this host has a server of another product than `wanted` with the same cluster name or
+    configuration directory.
 
     One product cannot read another's data.
     """
     own = InstancePaths.of(named(options, wanted), wanted)
     for kind, cluster, paths in _ours(options):
         if kind != wanted and (cluster == options["cluster_name"] or paths.config == own.config):
-            way = "leave out holdfast_release" if kind == HOLDFAST else f"set holdfast_release to a release of {kind.name}"
+            way = (
+                "leave out holdfast_release"
+                if kind == HOLDFAST
+                else f"set holdfast_release to a release of {kind.name}"
+            )
             raise Refused(
-                f"this host has a server of {kind.name} in the cluster {cluster} ({paths.configuration}), and one of {wanted.name} cannot "
-                f"read its data: {way}, or remove that cluster first, with the playbook clean. Nothing was changed"
+                f"this host has a server of {kind.name} in the cluster {cluster} ({paths.configuration}), and one of "
+                f"{wanted.name} cannot read its data: {way}, or remove that cluster first, with the playbook clean. "
+                "Nothing was changed"
             )
 
 
 def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
-    """Yield the product, cluster name and paths of each server that holdfast_node installed on this host under the options' instance
-    name.
+    """Yield the product, cluster name and paths of each server that holdfast_node installed on this host under the
+    options' instance name.
     """
     for kind in KINDS.values():
         paths = InstancePaths.of(named(options, kind), kind)
@@ -85,7 +92,9 @@ def setting(configuration: str, name: str) -> str:
 
 
 def is_member(configuration: str) -> bool:
-    """Return whether the local server reports that it is initialised and was not removed. Return False if it does not respond.
+    """Return whether the local server reports that it is initialised and was not removed.
+
+    Return False if it does not respond.
 
     Its certificate is not verified, because the request contains no secret.
     """

@@ -29,7 +29,16 @@ SOURCES = {OPENBAO: b"github.com/openbao/openbao", VAULT: b"github.com/hashicorp
 PACKED: dict[bytes, t.Callable[[t.Any], t.Any]] = {b"\x1f\x8b": gzip.open, b"\xfd7": lzma.open, b"BZ": bz2.open}
 RPM = b"\xed\xab\xee\xdb"
 ZSTD = b"\x28\xb5"
-DAMAGED = (OSError, EOFError, ValueError, RuntimeError, tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError)
+DAMAGED = (
+    OSError,
+    EOFError,
+    ValueError,
+    RuntimeError,
+    tarfile.TarError,
+    zipfile.BadZipFile,
+    zlib.error,
+    lzma.LZMAError,
+)
 PIECE = 1 << 20
 
 
@@ -55,7 +64,10 @@ def is_release(path: str) -> bool:
 
 
 def read(path: str, target: str = "") -> Release:
-    """Identify a release file, and extract its binary to `target` if that is given. Raises RaftError for an unusable file."""
+    """Identify a release file, and extract its binary to `target` if that is given.
+
+    Raises RaftError for an unusable file.
+    """
     found = None
     try:
         with open(path, "rb") as stream, open(target or os.devnull, "wb") as copy:
@@ -69,7 +81,10 @@ def read(path: str, target: str = "") -> Release:
             raise RaftError(f"{path} cannot be read: {exc.strerror}") from None
         raise RaftError(f"{path} is damaged, or is not a release file ({exc}): fetch it again") from None
     if found is None:
-        raise RaftError(f"{path} holds no server for Linux: give a .tar.gz, .zip or .deb of OpenBao or Vault, or an archive of holdfast")
+        raise RaftError(
+            f"{path} holds no server for Linux: give a .tar.gz, .zip or .deb of OpenBao or Vault, or an archive of "
+            "holdfast"
+        )
     return found
 
 
@@ -77,7 +92,9 @@ def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.I
     """Hash, copy and identify the binary whose first bytes are `head` and whose remainder is in `content`."""
     named = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", os.path.basename(path))
     if named is None:
-        raise RaftError(f"the name of {path} does not say the version: rename the file to its original name, such as {EXAMPLE}")
+        raise RaftError(
+            f"the name of {path} does not say the version: rename the file to its original name, such as {EXAMPLE}"
+        )
     digest, missing, before, piece = hashlib.sha256(), {SOURCES[kind], named.group(1).encode()}, b"", head
     while piece:
         digest.update(piece)
@@ -86,8 +103,8 @@ def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.I
         before, piece = piece[-64:], content.read(PIECE)
     if missing:
         raise RaftError(
-            f"{path} holds a program {kind.program} that is not {kind.name} {named.group(1)}: give a release file under the name "
-            f"that it was published with, such as {EXAMPLE}"
+            f"{path} holds a program {kind.program} that is not {kind.name} {named.group(1)}: give a release file "
+            f"under the name that it was published with, such as {EXAMPLE}"
         )
     number = int.from_bytes(head[18:20], "little" if head[5] == 1 else "big")
     return Release(kind.name, "".join(named.groups()), PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
@@ -108,7 +125,10 @@ class _Part:
 def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
     """Yield the name and content of each file in a .tar.gz, .zip or .deb. The contents must be read in order."""
     if stream.read(len(RPM)) == RPM:
-        raise RaftError(f"{stream.name} is an rpm package, which cannot be unpacked here: fetch the .tar.gz or .zip of the same release")
+        raise RaftError(
+            f"{stream.name} is an rpm package, which cannot be unpacked here: fetch the .tar.gz or .zip of the same "
+            "release"
+        )
     if zipfile.is_zipfile(stream):
         with zipfile.ZipFile(stream) as packed:
             for entry in packed.infolist():
@@ -134,7 +154,10 @@ def _unpacked(stream: t.IO[bytes], size: int) -> t.Iterator[tuple[str, t.IO[byte
     start = stream.read(2)
     stream.seek(-len(start), os.SEEK_CUR)
     if start == ZSTD:
-        raise RaftError(f"{stream.name} is packed with zstd, which Python cannot read: fetch the .zip or .tar.gz of the same release")
+        raise RaftError(
+            f"{stream.name} is packed with zstd, which Python cannot read: fetch the .zip or .tar.gz of the same "
+            "release"
+        )
     part: t.Any = _Part(stream, size)
     plain = PACKED[start](part) if start in PACKED else part
     with tarfile.open(fileobj=plain, mode="r|") as tar:

@@ -32,7 +32,9 @@ def remove(directory: str) -> list[str]:
     try:
         place = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | (0 if _trusted(directory) else os.O_NOFOLLOW))
     except OSError as exc:
-        return [f"{directory} ({'a symbolic link that root does not own' if os.path.islink(directory) else exc.strerror})"]
+        return [
+            f"{directory} ({'a symbolic link that root does not own' if os.path.islink(directory) else exc.strerror})"
+        ]
     try:
         _empty(place, directory, faults)
     finally:
@@ -67,7 +69,8 @@ def is_orphaned(directory: str, mode: int) -> bool:
 def _empty(place: int, path: str, faults: list[str]) -> None:
     """Delete the contents of the open directory `place`, adding failures to `faults`.
 
-    It uses file descriptors, so that the node's account, which other instances share, cannot redirect it with a symbolic link.
+    It uses file descriptors, so that the node's account, which other instances share, cannot redirect it with a
+    symbolic link.
     """
     for name in os.listdir(place):
         if name == LOST_AND_FOUND:
@@ -91,7 +94,9 @@ def _empty(place: int, path: str, faults: list[str]) -> None:
 
 
 def _trusted(directory: str) -> bool:
-    """Return whether a symbolic link at `directory` is safe to follow, because only root or this user can have created it."""
+    """Return whether a symbolic link at `directory` is safe to follow, because only root or this user can have created
+    it.
+    """
     link, parent, administrators = os.lstat(directory), os.lstat(os.path.dirname(directory)), (0, os.getuid())
     anybody_writes = stat.S_ISDIR(parent.st_mode) and parent.st_mode & stat.S_IWOTH
     return link.st_uid in administrators or (parent.st_uid in administrators and not anybody_writes)
@@ -103,7 +108,9 @@ def _is_removable(path: str) -> bool:
     entries = os.listdir(path) if os.path.isdir(path) and not os.path.islink(path) else None
     if entries is None:
         return True
-    return any(_is_removable(f"{path}/{name}") for name in entries) or not (entries or os.path.realpath(path) in _mounts())
+    return any(_is_removable(f"{path}/{name}") for name in entries) or not (
+        entries or os.path.realpath(path) in _mounts()
+    )
 
 
 def _mounts() -> set[str]:

@@ -23,7 +23,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import h
 LINES = 5
 RECENT_LINES = 1000
 RECENT_BYTES = 1 << 19
-QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
+# log lines that cannot explain a failure
+QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))
 
 
 def failure_lines(log: str) -> str:
@@ -43,7 +44,10 @@ class Start(t.NamedTuple):
 
 
 class Service(t.Protocol):
-    """The interface for starting, stopping and inspecting one server instance. Methods that change something raise RaftError on failure."""
+    """The interface for starting, stopping and inspecting one server instance.
+
+    Methods that change something raise RaftError on failure.
+    """
 
     @property
     def files(self) -> tuple[str, ...]:
@@ -63,7 +67,9 @@ class Service(t.Protocol):
 
     @property
     def altered(self) -> bool:
-        """Return whether the administrator has customised the service, so that its access to files cannot be predicted."""
+        """Return whether the administrator has customised the service, so that its access to files cannot be
+        predicted.
+        """
 
     def running(self) -> str | None:
         """Return the configuration hash that the server was started with, or None if it is not running."""
@@ -105,7 +111,10 @@ class Systemd:
         if status and not patient:
             reason = " ".join((error or output).split())
             lines = failure_lines(self.recent_log()) if arguments[0] in ("restart", "start") else ""
-            raise RaftError(f"systemctl {' '.join(arguments)} failed: {reason}{f'. The last lines of its log: {lines}' if lines else ''}")
+            raise RaftError(
+                f"systemctl {' '.join(arguments)} failed: "
+                f"{reason}{f'. The last lines of its log: {lines}' if lines else ''}"
+            )
         return str(output)
 
     def _show(self) -> dict[str, str]:
@@ -125,12 +134,18 @@ class Systemd:
 
     @property
     def altered(self) -> bool:
-        """Return whether the unit has drop-ins. The directory is checked too, because systemd lists none for a missing unit."""
+        """Return whether the unit has drop-ins.
+
+        The directory is checked too, because systemd lists none for a missing unit.
+        """
         own = f"/{self._paths.kind.word}"
         return own in self._show().get("DropInPaths", own) or bool(glob.glob(f"{self._paths.unit_file}.d/*.conf"))
 
     def running(self) -> str | None:
-        """Return the running configuration's hash, or None. A unit in a restart loop is not running, even while it has a process."""
+        """Return the running configuration's hash, or None.
+
+        A unit in a restart loop is not running, even while it has a process.
+        """
         state = self._show()
         if not self.pid or (state.get("ActiveState") == "activating" and state.get("NRestarts", "0") != "0"):
             return None
@@ -146,10 +161,12 @@ class Systemd:
     def start(self, start: Start) -> None:
         """Start and enable the unit.
 
-        A new unit that fails is stopped and not enabled. Otherwise systemd would retry it, and it could take another program's port.
+        A new unit that fails is stopped and not enabled. Otherwise systemd would retry it, and it could take another
+        program's port.
         """
         known = self._show().get("UnitFileState") == "enabled"
-        trying = self.pid and self.running() is None  # in a restart loop with the old files; a healthy server must not be restarted
+        # in a restart loop with the old files; a healthy server must not be restarted
+        trying = self.pid and self.running() is None
         self._call("daemon-reload")
         try:
             self._call("restart" if trying else "start", self._paths.unit)
@@ -157,7 +174,9 @@ class Systemd:
             if known:
                 raise
             self._call("stop", self._paths.unit, patient=True)
-            raise RaftError(f"{exc}. It was stopped, and will not start by itself: correct the cause, and run again") from exc
+            raise RaftError(
+                f"{exc}. It was stopped, and will not start by itself: correct the cause, and run again"
+            ) from exc
         self._call("enable", self._paths.unit)
         self._state = {}
 
@@ -211,7 +230,10 @@ class Process:
         return ["--run", self._paths.run, *environment, *(["--user", start.account] if start.account else [])]
 
     def check(self, start: Start) -> None:
-        """Validate the configuration with the version that will run, under the node's account. Raises RaftError with its output."""
+        """Validate the configuration with the version that will run, under the node's account.
+
+        Raises RaftError with its output.
+        """
         self._call(start.home, "check", *self._surroundings(start), "--", *check(self._paths, start.home))
 
     @property

@@ -72,7 +72,9 @@ class Settings:
 
     def variable(self, name: str) -> str:
         """Return the value of BAO_`name` or else of VAULT_`name`, or "". Vault knows only the latter."""
-        prefixes = ("VAULT_",) if os.path.basename(os.path.realpath(self.program)) == VAULT.program else ("BAO_", "VAULT_")
+        prefixes = (
+            ("VAULT_",) if os.path.basename(os.path.realpath(self.program)) == VAULT.program else ("BAO_", "VAULT_")
+        )
         return next((self.environment[prefix + name] for prefix in prefixes if prefix + name in self.environment), "")
 
     def _override(self, name: str) -> str:
@@ -86,13 +88,21 @@ class Settings:
         """Return the top-level blocks with these names. The type is a label, or the name of a nested block."""
         found = []
         for item in (item for item in self.items if item.name in names):
-            for kind, body in [(item.labels[0], item.body)] if item.labels else [(inner.name, inner.body) for inner in item.body]:
-                found.append(Block(kind.lower(), {inner.name: hcl.value_of(body, inner.name) for inner in body if not inner.body}))
+            for kind, body in (
+                [(item.labels[0], item.body)] if item.labels else [(inner.name, inner.body) for inner in item.body]
+            ):
+                found.append(
+                    Block(
+                        kind.lower(), {inner.name: hcl.value_of(body, inner.name) for inner in body if not inner.body}
+                    )
+                )
         return found
 
     def raft(self, name: str) -> str:
         """Return a setting of the Raft storage, or "" if it has none or the server does not use Raft."""
-        found = [block for block in self.blocks("storage", "backend", "ha_storage", "ha_backend") if block.kind == "raft"]
+        found = [
+            block for block in self.blocks("storage", "backend", "ha_storage", "ha_backend") if block.kind == "raft"
+        ]
         return self._override(name) or found[-1].values.get(name, "") if found else ""
 
     @property
@@ -108,21 +118,30 @@ class Settings:
 
     @property
     def initializes_itself(self) -> bool:
-        """Return whether the server founds a new cluster when it starts without data, as OpenBao does with an `initialize` block."""
+        """Return whether the server founds a new cluster when it starts without data, as OpenBao does with an
+        `initialize` block.
+        """
         return any(item.name == "initialize" for item in self.items)
 
 
 def read_environment(files: t.Iterable[str]) -> dict[str, str]:
     """Return the variables in environment files, as systemd reads them."""
     found = {}
-    for name, value in re.findall(r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)\s*$", "\n".join(hcl.normalized(text_of(file)) for file in files)):
+    for name, value in re.findall(
+        r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)\s*$", "\n".join(hcl.normalized(text_of(file)) for file in files)
+    ):
         quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
-        found[name] = value if not quoted else value[1:-1] if value[0] == "'" else re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
+        found[name] = (
+            value if not quoted else value[1:-1] if value[0] == "'" else re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
+        )
     return found
 
 
 def _configuration_files(command: str) -> list[str]:
-    """Return the files that the `-config` flags of a server's command line name. A directory stands for its HCL and JSON files."""
+    """Return the files that the `-config` flags of a server's command line name.
+
+    A directory stands for its HCL and JSON files.
+    """
     files: list[str] = []
     for path in dict.fromkeys(re.findall(r"\s--?config[= ](\S+)", command)):
         inside = sorted(file for ending in ("hcl", "json") for file in glob.glob(f"{glob.escape(path)}/*.{ending}"))

@@ -2,7 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Checks of added blocks for faults that a server finds only at its start, and not when it validates its configuration."""
+"""Checks of added blocks for faults that a server finds only at its start, and not when it validates its
+configuration.
+"""
 
 from __future__ import annotations
 
@@ -23,11 +25,19 @@ TLS_FILES = ("tls_cert_file", "tls_key_file")
 
 
 def startup_error(options: config.Options, paths: config.InstancePaths, pid: int) -> str:
-    """Return the reason why the server would not start with its added blocks, or "". `pid` is that of the running server, or 0."""
+    """Return the reason why the server would not start with its added blocks, or "".
+
+    `pid` is that of the running server, or 0.
+    """
     items = [item for item in config.added_items(options) if item.labels]
     listeners = [item.body for item in items if (item.name, item.labels) == ("listener", ("tcp",))]
-    faults = [*_tls_errors(listeners, paths), *_address_errors(listeners, config.Addresses.of(options), pid, text_of(paths.configuration))]
-    if paths.kind != HOLDFAST and any(item.name == "service_registration" and item.labels[0] not in REGISTRATIONS for item in items):
+    faults = [
+        *_tls_errors(listeners, paths),
+        *_address_errors(listeners, config.Addresses.of(options), pid, text_of(paths.configuration)),
+    ]
+    if paths.kind != HOLDFAST and any(
+        item.name == "service_registration" and item.labels[0] not in REGISTRATIONS for item in items
+    ):
         faults.append(f"the type of service_registration must be {' or '.join(REGISTRATIONS)}")
     return f"holdfast_node_settings or holdfast_node_hcl: {faults[0]}" if faults else ""
 
@@ -38,13 +48,18 @@ def _tls_errors(listeners: t.Iterable[t.Sequence[hcl.Item]], paths: config.Insta
             path = hcl.value_of(body, name)
             if path not in (paths.certificate, paths.key) and not os.path.isfile(path):
                 yield (
-                    f"the {name} of an added listener is not set, or does not exist on this host. Set tls_disable, or name the "
-                    f"server's own files in {paths.config}"
+                    f"the {name} of an added listener is not set, or does not exist on this host. Set tls_disable, or "
+                    f"name the server's own files in {paths.config}"
                 )
 
 
-def _address_errors(listeners: t.Iterable[t.Sequence[hcl.Item]], own: config.Addresses, pid: int, current: str) -> t.Iterator[str]:
-    """Yield an error for each listener that cannot use its address. `current` is the configuration that the server runs with."""
+def _address_errors(
+    listeners: t.Iterable[t.Sequence[hcl.Item]], own: config.Addresses, pid: int, current: str
+) -> t.Iterator[str]:
+    """Yield an error for each listener that cannot use its address.
+
+    `current` is the configuration that the server runs with.
+    """
     taken = [endpoint(own.listen), endpoint(own.cluster_listen)]
     for body in listeners:
         address = hcl.value_of(body, "address") or DEFAULT_ADDRESS
@@ -56,7 +71,9 @@ def _address_errors(listeners: t.Iterable[t.Sequence[hcl.Item]], own: config.Add
         elif not known and (holder := holder_of(address, pid, current)):
             yield f"the port of an added listener is held by {holder}: stop that process, or choose another port"
         elif not known and not _is_local(wanted[0]):
-            yield "the address of an added listener does not belong to this host: use 0.0.0.0, or the host's own address"
+            yield (
+                "the address of an added listener does not belong to this host: use 0.0.0.0, or the host's own address"
+            )
         taken.append(wanted)
 
 

@@ -30,7 +30,9 @@ class Writer(t.NamedTuple):
         found = dict(re.findall(r"(?m)^(Uid|Gid|Groups):(.*)$", text_of(f"/proc/{pid}/status")))
         if not found:
             return None
-        return cls(int(found["Uid"].split()[-1]), int(found["Gid"].split()[-1]), list(map(int, found["Groups"].split())), pid)
+        return cls(
+            int(found["Uid"].split()[-1]), int(found["Gid"].split()[-1]), list(map(int, found["Groups"].split())), pid
+        )
 
     def error(self, file: str) -> str:
         """Return the operating system's reason why this account cannot use `file` as its log, or ""."""
@@ -46,7 +48,8 @@ class Writer(t.NamedTuple):
             finally:
                 os._exit(status)
         status = os.WEXITSTATUS(os.waitpid(child, 0)[1])
-        # In many containers, not even root may enter another process's root directory. Its mount table can still be read.
+        # In many containers, not even root may enter another process's root directory. Its mount table can still be
+        # read.
         if not status and self.pid and is_read_only(os.path.realpath(file), text_of(f"/proc/{self.pid}/mountinfo")):
             status = errno.EROFS
         return os.strerror(status) if status else ""
@@ -69,7 +72,8 @@ def _write(file: str) -> None:
         trial = os.path.join(os.path.dirname(file), f".holdfast-write-test-{os.getpid()}")
         os.close(os.open(trial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
         os.unlink(trial)
-    elif os.path.isfile(file) or os.path.isdir(file):  # The reader of a pipe would take the close for the end of the log.
+    elif os.path.isfile(file) or os.path.isdir(file):
+        # The reader of a pipe would take the close for the end of the log.
         os.close(os.open(file, os.O_WRONLY | os.O_APPEND))
         os.chmod(file, stat.S_IMODE(os.stat(file).st_mode))  # The server sets the mode, which only the owner may do.
 

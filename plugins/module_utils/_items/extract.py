@@ -84,7 +84,10 @@ class Extractor:
         return {"mount": {"path": mount, "entry": fields, "settings": settings}, "secrets": secrets, "deleted": deleted}
 
     def _secret(self, mount: str, versioned: bool, path: str) -> SavedSecret | None:
-        """Return a secret, or None if its current version is deleted. An older version must not take that one's place."""
+        """Return a secret, or None if its current version is deleted.
+
+        An older version must not take that one's place.
+        """
         if not versioned:
             return {"versions": {"": values.text(self._browser.get(mount + path))}, "settings": {}}
         metadata = self._browser.get(f"{mount}metadata/{path}")
@@ -109,7 +112,9 @@ class Extractor:
 
     def _policies(self, item: str) -> Found:
         stored, name = [name for name in self._browser.keys(POLICIES) if name != "root"], item[len(POLICIES) :]
-        names = [POLICIES + other for other in stored if (other.startswith(name) if item.endswith("/") else other == name)]
+        names = [
+            POLICIES + other for other in stored if (other.startswith(name) if item.endswith("/") else other == name)
+        ]
         if not names:
             return {"absent": _question([POLICIES + other for other in difflib.get_close_matches(name, stored)])}
         policies = {}
@@ -133,7 +138,9 @@ def extract(order: Order, found: dict[str, t.Any]) -> None:
         Browser(server.api).lift_rate_limits()
         Browser(server.api).disable_audit()
         extractor = Extractor(server.api)
-        found["result"] = transfer.encrypt(order.task["key"], {item: extractor.find(item) for item in order.task["items"]})
+        found["result"] = transfer.encrypt(
+            order.task["key"], {item: extractor.find(item) for item in order.task["items"]}
+        )
 
 
 def main() -> None:

@@ -4,8 +4,8 @@
 
 """The record of a recovery that has begun to write. It has names, and no values.
 
-Without it, a repeated run could take a new snapshot of the half-recovered folder. It could also not tell a half-written history from a
-secret that somebody has written again.
+Without it, a repeated run could take a new snapshot of the half-recovered folder. It could also not tell a half-written
+history from a secret that somebody has written again.
 """
 
 from __future__ import annotations
@@ -21,7 +21,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items.names import 
 
 
 class Journal:
-    """The record for one set of items. The interrupted run used snapshots from `before`, and was to create the objects in `unfinished`."""
+    """The record for one set of items.
+
+    The interrupted run used snapshots from `before`, and was to create the objects in `unfinished`.
+    """
 
     def __init__(self, home: str, wanted: Wanted) -> None:
         digest = hashlib.sha256(json.dumps(sorted(wanted.targets.items())).encode()).hexdigest()

@@ -20,7 +20,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items import values
 CONNECTIONS = 8
 PATIENCE_S, PAUSE_S = 60.0, 0.25
 PASSING = (0, 307, 429, 502, 503, 504)  # 0 stands for no response.
-LOST_LEADERSHIP = ("leader", "active node", "not active", "context canceled", "read-only", "readonly")  # With the status 500.
+# With the status 500.
+LOST_LEADERSHIP = ("leader", "active node", "not active", "context canceled", "read-only", "readonly")
 T = t.TypeVar("T")
 
 
@@ -45,7 +46,10 @@ class Live:
         self._send("PUT", _kv.quoted(path), (body if isinstance(body, str) else values.text(body)).encode())
 
     def each(self, things: t.Sequence[T], work: t.Callable[[T], None], done: t.Callable[[int], None]) -> None:
-        """Call `work` for all things in parallel, and `done` with the number that are begun. The first error ends it."""
+        """Call `work` for all things in parallel, and `done` with the number that are begun.
+
+        The first error ends it.
+        """
         pending = enumerate(things)
         errors: list[Exception] = []
 
@@ -82,7 +86,11 @@ class Live:
             if status == 404 and method == "GET":
                 return b""
             error = error_of(status, target, content)
-            passes = status in PASSING or _kv.is_upgrading(error) or (status == 500 and any(map(error.says, LOST_LEADERSHIP)))
+            passes = (
+                status in PASSING
+                or _kv.is_upgrading(error)
+                or (status == 500 and any(map(error.says, LOST_LEADERSHIP)))
+            )
             if not passes or time.monotonic() >= deadline:
                 raise error if status else Unreachable(f"no leader answers the request for {target}")
             self._disconnect()

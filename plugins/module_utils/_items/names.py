@@ -19,16 +19,27 @@ EXAMPLES = f"secret/app, secret/team/, secret/ or {POLICIES}deploy"
 
 @dataclasses.dataclass(frozen=True)
 class Wanted:
-    """The items of one run, each with the path that it is copied to. The name of a folder or mount ends with a slash."""
+    """The items of one run, each with the path that it is copied to.
+
+    The name of a folder or mount ends with a slash.
+    """
 
     targets: t.Mapping[str, str]
 
     @classmethod
     def parse(cls, given: object, to: str = "") -> Wanted:
-        """Read holdfast_items, which is a list or text with commas, and holdfast_items_to. Raise RaftError if they are invalid."""
+        """Read holdfast_items, which is a list or text with commas, and holdfast_items_to.
+
+        Raise RaftError if they are invalid.
+        """
         if isinstance(given, str) and given.lstrip().startswith("["):
-            raise RaftError("holdfast_items is text, because -e NAME=VALUE takes no list. Separate the items with commas, without brackets")
-        listed = [part.strip() for part in re.split(r"[,\n]", given) if part.strip()] if isinstance(given, str) else given
+            raise RaftError(
+                "holdfast_items is text, because -e NAME=VALUE takes no list. Separate the items with commas, without "
+                "brackets"
+            )
+        listed = (
+            [part.strip() for part in re.split(r"[,\n]", given) if part.strip()] if isinstance(given, str) else given
+        )
         if not listed or not isinstance(listed, list):
             raise RaftError(f"holdfast_items must list what to recover, such as {EXAMPLES}")
         items = list(dict.fromkeys(_path(item, "holdfast_items") for item in listed))
@@ -36,11 +47,16 @@ class Wanted:
             return cls({item: item for item in items})
         to = _path(to.strip(), "holdfast_items_to")
         if any(item.startswith(POLICIES) != to.startswith(POLICIES) for item in items):
-            raise RaftError(f"holdfast_items_to must be below {POLICIES} for policies, and in a KV mount for secrets. Use a run for each")
+            raise RaftError(
+                f"holdfast_items_to must be below {POLICIES} for policies, and in a KV mount for secrets. Use a run "
+                "for each"
+            )
         if len(items) == 1 and items[0].endswith("/") == to.endswith("/"):
             return cls({items[0]: to})
         if not to.endswith("/"):
-            raise RaftError(f"holdfast_items_to must be a folder for a folder or for several items; did you mean {to}/?")
+            raise RaftError(
+                f"holdfast_items_to must be a folder for a folder or for several items; did you mean {to}/?"
+            )
         targets = {item: to + item[item.rstrip("/").rfind("/") + 1 :] for item in items}
         if len(set(targets.values())) < len(targets):
             raise RaftError(f"two of holdfast_items would have the same name in {to}. Use a run for each")
@@ -58,7 +74,9 @@ def _path(given: object, variable: str) -> str:
     if path.startswith(POLICIES):
         return path.lower()  # As the servers do.
     if path.split("/")[0] in ("sys", "auth", "identity", "cubbyhole"):
-        raise RaftError(f"{variable} has {path}, but only KV secrets, KV mounts and policies can be recovered, such as {EXAMPLES}")
+        raise RaftError(
+            f"{variable} has {path}, but only KV secrets, KV mounts and policies can be recovered, such as {EXAMPLES}"
+        )
     return path
 
 
@@ -73,7 +91,9 @@ def parse_time(given: str) -> int:
             raise ValueError("a fraction of an hour")
         moment = datetime.datetime.fromisoformat(text)
     except ValueError:
-        raise RaftError(f"holdfast_items_before must be a time such as 2026-03-01T14:30Z or 2026-03-01T15:30+01:00, not {given}") from None
+        raise RaftError(
+            f"holdfast_items_before must be a time such as 2026-03-01T14:30Z or 2026-03-01T15:30+01:00, not {given}"
+        ) from None
     return max(1, int(moment.replace(tzinfo=moment.tzinfo or datetime.timezone.utc).timestamp()))
 
 

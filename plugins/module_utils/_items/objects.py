@@ -54,7 +54,10 @@ class Object(abc.ABC):
 
 
 def _checked_write(live: Live, path: str, body: str | Fields, is_stored: t.Callable[[], bool]) -> None:
-    """Write with check-and-set. `is_stored` tells a repeated request, whose first response was lost, from a conflict."""
+    """Write with check-and-set.
+
+    `is_stored` tells a repeated request, whose first response was lost, from a conflict.
+    """
     try:
         live.write(path, body)
     except ApiError as exc:
@@ -101,7 +104,8 @@ class VersionedSecret(Object):
         self._versions, self._settings = saved["versions"], saved["settings"]
         self._seen: Fields | None = None  # The settings in the cluster, if the secret has metadata there.
         self._current = 0
-        self._numbers = {old: new for new, old in enumerate(self._versions, 1)}  # The versions to recover, with their new numbers.
+        # The versions to recover, with their new numbers.
+        self._numbers = {old: new for new, old in enumerate(self._versions, 1)}
 
     def _read(self, live: Live, number: int) -> str:
         found = live.read(self._data, f"?version={number}")
@@ -131,18 +135,23 @@ class VersionedSecret(Object):
 
     def _new_settings(self, overwrite: bool) -> Fields:
         if self._seen is None:
-            return self._settings or ({} if self._versions else {"max_versions": 0})  # An empty request would store nothing.
+            # An empty request would store nothing.
+            return self._settings or ({} if self._versions else {"max_versions": 0})
         return values.changes(self._seen, self._settings) if overwrite else {}
 
     def needs(self, overwrite: bool) -> Needs:
-        paths = [*([self._metadata] if self._new_settings(overwrite) else []), *[self._data] * min(2, len(self._numbers))]
+        paths = [
+            *([self._metadata] if self._new_settings(overwrite) else []),
+            *[self._data] * min(2, len(self._numbers)),
+        ]
         needs = {path: ["read"] for path in paths}
         for index, path in enumerate(paths):
             needs[path].append("create" if index == 0 and self._seen is None else "update")
         return {path: list(dict.fromkeys(wanted)) for path, wanted in needs.items()}
 
     def write(self, live: Live, overwrite: bool) -> None:
-        if settings := self._new_settings(overwrite):  # They come first, because they decide how long the versions are kept.
+        # They come first, because they decide how long the versions are kept.
+        if settings := self._new_settings(overwrite):
             self._write_settings(live, settings)
         for old, new in self._numbers.items():
             if new > self._current:
@@ -155,7 +164,9 @@ class VersionedSecret(Object):
         if (values.settings(now) if now else None, now.get("current_version", 0)) != (self._seen, self._current):
             raise Conflict
         body = {**settings, "metadata_cas": now.get("current_metadata_version", 0)}
-        _checked_write(live, self._metadata, body, lambda: values.settings(live.read(self._metadata) or {}) == self._settings)
+        _checked_write(
+            live, self._metadata, body, lambda: values.settings(live.read(self._metadata) or {}) == self._settings
+        )
 
     def _write_version(self, live: Live, value: str, number: int) -> None:
         body = f'{{"options":{{"cas":{number - 1}}},"data":{value}}}'
@@ -187,7 +198,10 @@ class Policy(Object):
 
 
 class Mount(Object):
-    """A KV mount with its tuning and its KV configuration. `actual` is its entry in the cluster's mount table, if it has one."""
+    """A KV mount with its tuning and its KV configuration.
+
+    `actual` is its entry in the cluster's mount table, if it has one.
+    """
 
     def __init__(self, name: str, saved: SavedMount, actual: t.Mapping[str, t.Any] | None) -> None:
         super().__init__(name)
@@ -198,7 +212,8 @@ class Mount(Object):
     def compare(self, live: Live, resumes: bool) -> None:
         if self._actual is None:
             return
-        with contextlib.suppress(Forbidden):  # In the table for a limited token, Vault fills in the TTLs that are not set.
+        # In the table for a limited token, Vault fills in the TTLs that are not set.
+        with contextlib.suppress(Forbidden):
             self._actual = live.read(self._path) or self._actual
         versioned = _kv.version(self._actual) == 2
         seen = values.settings(live.read(f"{self.name}config") or {}) if versioned else {}
@@ -212,7 +227,11 @@ class Mount(Object):
 
     def _requests(self) -> dict[str, Fields]:
         entry = {**self._entry, "config": _as_request(self._entry.get("config", {}))} if self._actual is None else {}
-        bodies = {self._path: entry, f"{self._path}/tune": _as_request(self._tuning), f"{self.name}config": self._settings}
+        bodies = {
+            self._path: entry,
+            f"{self._path}/tune": _as_request(self._tuning),
+            f"{self.name}config": self._settings,
+        }
         return {path: body for path, body in bodies.items() if body}
 
     def needs(self, overwrite: bool) -> Needs:

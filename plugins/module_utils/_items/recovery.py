@@ -37,21 +37,27 @@ class Recovery:
         return [one for objects in self.objects.values() for one in objects if one.is_due(self._overwrite)]
 
     def compare(self, found: t.Mapping[str, Found], unfinished: t.Collection[str] = ()) -> None:
-        """Compare the items with the cluster. Of two that overlap, the first counts. Raise RaftError if one has no place there.
+        """Compare the items with the cluster.
+
+        Of two that overlap, the first counts. Raise RaftError if one has no place there.
 
         `unfinished` names the objects that an interrupted run was about to create.
         """
         table = read_table(self._live.leader)
         placed: dict[str, Object] = {}
         for item, contents in found.items():
-            self.objects[item] = [one for one in self._place(item, contents, table, unfinished) if placed.setdefault(one.name, one) is one]
+            self.objects[item] = [
+                one for one in self._place(item, contents, table, unfinished) if placed.setdefault(one.name, one) is one
+            ]
         absent = tuple(one.name for one in placed.values() if isinstance(one, Mount) and one.name not in table)
         if absent and not sees_all(self._live.leader):
             absent = ()  # The mount may only be hidden from this token. Reading its secrets then raises Forbidden.
         present = [one for one in placed.values() if not one.name.startswith(absent)]
         self._each("Comparing", present, lambda one: one.compare(self._live, one.name in unfinished))
 
-    def _place(self, item: str, found: Found, table: t.Mapping[str, t.Any], unfinished: t.Collection[str]) -> t.Iterator[Object]:
+    def _place(
+        self, item: str, found: Found, table: t.Mapping[str, t.Any], unfinished: t.Collection[str]
+    ) -> t.Iterator[Object]:
         for name, policy in found.get("policies", {}).items():
             yield Policy(self._wanted.target(item, name), policy)
         if "mount" not in found:
@@ -60,13 +66,18 @@ class Recovery:
         mount = mount_of(table, target) or (target if item == saved["path"] else mount_of([saved["path"]], target))
         if not mount:
             raise RaftError(
-                f"holdfast_items_to is in no mount that this token can use. Enable a KV mount for {target}, or correct the path"
+                f"holdfast_items_to is in no mount that this token can use. Enable a KV mount for {target}, or correct "
+                "the path"
             )
         if inner := next((path for path in table if path.startswith(mount) and path != mount), ""):
-            raise RaftError(f"{mount} cannot be mounted, because {inner} is a mount now. Name another path in holdfast_items_to")
+            raise RaftError(
+                f"{mount} cannot be mounted, because {inner} is a mount now. Name another path in holdfast_items_to"
+            )
         entry = table.get(mount, saved["entry"])
         if entry["type"] not in _kv.ENGINES:
-            raise RaftError(f"{mount} is a {entry['type']} mount in the running cluster. Name a KV mount in holdfast_items_to")
+            raise RaftError(
+                f"{mount} is a {entry['type']} mount in the running cluster. Name a KV mount in holdfast_items_to"
+            )
         if mount not in table or mount in unfinished or (item, target) == (saved["path"], mount):
             yield Mount(mount, saved, table.get(mount))
         for name, secret in sorted(found["secrets"].items()):
@@ -78,7 +89,9 @@ class Recovery:
     def check_permissions(self) -> None:
         """Raise Forbidden if the token may not make all of the writes."""
         self._progress("Checking the token's permissions")
-        capabilities.check(self._live.leader, {path: needed for one in self.due for path, needed in one.needs(self._overwrite).items()})
+        capabilities.check(
+            self._live.leader, {path: needed for one in self.due for path, needed in one.needs(self._overwrite).items()}
+        )
 
     def write(self) -> None:
         """Write the objects that are due. Policies come last, because one of them may be the token's own."""

@@ -10,7 +10,13 @@ import collections
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import DELETED, DIFFERENT, EQUAL, MISSING, Object
+from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import (
+    DELETED,
+    DIFFERENT,
+    EQUAL,
+    MISSING,
+    Object,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 STATES = (MISSING, DELETED, DIFFERENT, EQUAL)
@@ -40,7 +46,9 @@ def item_lines(objects: t.Sequence[Object], deleted: t.Sequence[str], overwrite:
         lines += [f"  {state}: {one.name}{_remark(one, overwrite)}" for one in shown]
         lines += [f"  {state}: {len(own) - len(shown)} more"] if len(own) > len(shown) else []
     if deleted:
-        lines.append(f"  left out, because they were already deleted in this snapshot: {shortened(sorted(deleted), MAX_LINES)}")
+        lines.append(
+            f"  left out, because they were already deleted in this snapshot: {shortened(sorted(deleted), MAX_LINES)}"
+        )
     return [line if line.isprintable() else repr(line)[1:-1] for line in lines]
 
 
@@ -60,7 +68,10 @@ def summary(objects: t.Sequence[Object], overwrite: bool, older_may_help: bool) 
     found = counts(objects)
     lines = [", ".join(f"{number} {name}" for name, number in found.items() if number or name == "recovered")]
     if found[DIFFERENT] and not overwrite:
-        lines.append("To replace what is different, set holdfast_items_overwrite=true. To copy it elsewhere, set holdfast_items_to")
+        lines.append(
+            "To replace what is different, set holdfast_items_overwrite=true. To copy it elsewhere, set "
+            "holdfast_items_to"
+        )
     if older_may_help:
         lines.append("If the snapshot is from after the loss, choose an earlier one with holdfast_items_before")
     return lines

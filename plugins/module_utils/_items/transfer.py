@@ -2,9 +2,11 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Encryption of the values on their way from the sandbox to the controller, because Ansible logs a command's output with -vvv.
+"""Encryption of the values on their way from the sandbox to the controller, because Ansible logs a command's output
+with -vvv.
 
-Hosts have only Python's standard library, so the key stream comes from SHAKE-256. The connection protects against changes.
+Hosts have only Python's standard library, so the key stream comes from SHAKE-256. The connection protects against
+changes.
 """
 
 from __future__ import annotations

@@ -23,7 +23,9 @@ class Digits(str):
     __slots__ = ()
 
 
-_DECODER = json.JSONDecoder(parse_float=Digits, parse_int=lambda text: int(text) if len(text) < 19 and text != "-0" else Digits(text))
+_DECODER = json.JSONDecoder(
+    parse_float=Digits, parse_int=lambda text: int(text) if len(text) < 19 and text != "-0" else Digits(text)
+)
 
 
 def parse(content: bytes | str) -> t.Any:
@@ -48,7 +50,9 @@ def differing_keys(one: str, other: str) -> list[str]:
 
 
 def settings(data: t.Mapping[str, t.Any]) -> Fields:
-    """Return the writable fields of a secret's metadata, or of a mount's KV configuration, that are not at their defaults."""
+    """Return the writable fields of a secret's metadata, or of a mount's KV configuration, that are not at their
+    defaults.
+    """
     return {name: data[name] for name in SETTINGS if data.get(name) not in DEFAULTS}
 
 
@@ -59,7 +63,11 @@ def policy(data: t.Mapping[str, t.Any]) -> Fields:
 
 def changes(actual: t.Mapping[str, t.Any], wanted: t.Mapping[str, t.Any]) -> Fields:
     """Return the fields to write so that `actual` becomes `wanted`. One that `wanted` lacks is reset."""
-    reset = {name: "0s" if name == "delete_version_after" else type(value)() for name, value in actual.items() if value not in DEFAULTS}
+    reset = {
+        name: "0s" if name == "delete_version_after" else type(value)()
+        for name, value in actual.items()
+        if value not in DEFAULTS
+    }
     return {
         name: value
         for name, value in sorted({**reset, **wanted}.items())

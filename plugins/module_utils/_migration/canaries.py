@@ -4,7 +4,8 @@
 
 """The canaries: a secret, and an AppRole, a user and a token that may read only that secret.
 
-They show that logins survive a move, which reading cannot show. Their credentials are derived from the run's ID and the task's token.
+They show that logins survive a move, which reading cannot show. Their credentials are derived from the run's ID and the
+task's token.
 """
 
 from __future__ import annotations
@@ -45,24 +46,50 @@ class Canaries:
     def __init__(self, leader: Client, run_id: str) -> None:
         self._leader = leader
         self._token, self._password, self._role_id, self._secret_id, self._value = (
-            derive(leader.settings.token, run_id, purpose) for purpose in ("token", "password", "role ID", "secret ID", "value")
+            derive(leader.settings.token, run_id, purpose)
+            for purpose in ("token", "password", "role ID", "secret ID", "value")
         )
         self.name = CANARY_PREFIX + hashlib.sha256(run_id.encode()).hexdigest()[:12]
         self._approle, self._userpass = f"auth/{self.name}-approle", f"auth/{self.name}-userpass"
         self._role, self._user = f"{self._approle}/role/{LOGIN}", f"{self._userpass}/users/{LOGIN}"
-        self._policy, self._secret, self._other = f"sys/policies/acl/{self.name}", f"{self.name}/data/open", f"{self.name}/data/closed"
+        self._policy, self._secret, self._other = (
+            f"sys/policies/acl/{self.name}",
+            f"{self.name}/data/open",
+            f"{self.name}/data/closed",
+        )
 
     def create(self, check_mode: bool) -> list[str]:
         """Create whatever is missing, and return its names."""
         role, user = self._role, self._user
-        grant = {"token_policies": [self.name], "token_no_default_policy": True, "token_ttl": "5m", "token_type": "service"}
-        token = {"id": self._token, "policies": [self.name], "no_default_policy": True, "no_parent": True, "ttl": TOKEN_TTL}
+        grant = {
+            "token_policies": [self.name],
+            "token_no_default_policy": True,
+            "token_ttl": "5m",
+            "token_type": "service",
+        }
+        token = {
+            "id": self._token,
+            "policies": [self.name],
+            "no_default_policy": True,
+            "no_parent": True,
+            "ttl": TOKEN_TTL,
+        }
         mounts, content = self._mounts(), {"data": {"value": self._value}}
         # Each step has a name, a test for whether it is done, and the request that does it.
         steps: list[tuple[str, t.Callable[[], object], str, Json]] = [
-            (f"{self.name}/", lambda: f"{self.name}/" in mounts, f"sys/mounts/{self.name}", {"type": "kv", "options": {"version": "2"}}),
+            (
+                f"{self.name}/",
+                lambda: f"{self.name}/" in mounts,
+                f"sys/mounts/{self.name}",
+                {"type": "kv", "options": {"version": "2"}},
+            ),
             (f"{self._approle}/", lambda: f"{self._approle}/" in mounts, f"sys/{self._approle}", {"type": "approle"}),
-            (f"{self._userpass}/", lambda: f"{self._userpass}/" in mounts, f"sys/{self._userpass}", {"type": "userpass"}),
+            (
+                f"{self._userpass}/",
+                lambda: f"{self._userpass}/" in mounts,
+                f"sys/{self._userpass}",
+                {"type": "userpass"},
+            ),
             (
                 self._policy,
                 lambda: self._find(self._policy),
@@ -72,7 +99,8 @@ class Canaries:
             (role, lambda: self._find(role), role, grant),
         ]
         done = self._run(steps, check_mode)
-        # The secret comes last and depends on the task's token. It shows that the password, which cannot be read, is the current one.
+        # The secret comes last and depends on the task's token. It shows that the password, which cannot be read, is
+        # the current one.
         current = self._find(self._secret).get("data") == content["data"]
         steps = [
             (
@@ -81,7 +109,12 @@ class Canaries:
                 f"{role}/role-id",
                 {"role_id": self._role_id},
             ),
-            ("secret ID", lambda: self._has_secret_id(role), f"{role}/custom-secret-id", {"secret_id": self._secret_id}),
+            (
+                "secret ID",
+                lambda: self._has_secret_id(role),
+                f"{role}/custom-secret-id",
+                {"secret_id": self._secret_id},
+            ),
             (user, lambda: current and self._find(user), user, {**grant, "password": self._password}),
             ("token", self._accessor, "auth/token/create", {**token, "display_name": self.name}),
             (self._other, lambda: self._find(self._other), self._other, {"data": {"value": "no canary may read this"}}),
@@ -110,7 +143,9 @@ class Canaries:
         return self._find(self._secret).get("data") == {"value": self._value}
 
     def faults(self, dropped: t.Collection[str]) -> dict[str, str]:
-        """Log in with each canary, and return what went wrong or "", by the canary's name. The tokens of these logins are revoked.
+        """Log in with each canary, and return what went wrong or "", by the canary's name.
+
+        The tokens of these logins are revoked.
 
         `dropped` has the API paths of the users and roles that have not moved, for example because they require MFA.
         """
@@ -177,12 +212,16 @@ class Canaries:
             return {}
         except ApiError as exc:
             if _kv.is_upgrading(exc):
-                raise RaftError(f"the KV engine {self.name}/ did not become ready: check the server's log, and try again") from None
+                raise RaftError(
+                    f"the KV engine {self.name}/ did not become ready: check the server's log, and try again"
+                ) from None
             raise
 
     def _has_secret_id(self, role: str) -> bool:
         try:
-            return bool(self._find(role) and self._leader.put(f"{role}/secret-id/lookup", {"secret_id": self._secret_id}).data)
+            return bool(
+                self._find(role) and self._leader.put(f"{role}/secret-id/lookup", {"secret_id": self._secret_id}).data
+            )
         except NotFound:
             return False
 
@@ -198,4 +237,10 @@ class Canaries:
         """Return the paths of the entities that the canaries' logins have created, which would outlive their mounts."""
         accessors = {mounts[f"{path}/"]["accessor"] for path in (self._approle, self._userpass) if f"{path}/" in mounts}
         aliases = self._find("identity/entity-alias/id?list=true").get("key_info") or {} if accessors else {}
-        return sorted({f"identity/entity/id/{alias['canonical_id']}" for alias in aliases.values() if alias["mount_accessor"] in accessors})
+        return sorted(
+            {
+                f"identity/entity/id/{alias['canonical_id']}"
+                for alias in aliases.values()
+                if alias["mount_accessor"] in accessors
+            }
+        )

@@ -14,8 +14,18 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings, openbao_fields, tables, templates
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import POLICIES, Survey, mounts_of, policy_names
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import (
+    findings,
+    openbao_fields,
+    tables,
+    templates,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import (
+    POLICIES,
+    Survey,
+    mounts_of,
+    policy_names,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Hasher, Item
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Unreadable
@@ -37,7 +47,10 @@ _COMMENT = re.compile(rf"({_STRING})|#[^\n]*|//[^\n]*|/\*.*?\*/", re.DOTALL)
 def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
     """Return the line and the word of everything in a policy that OpenBao cannot parse."""
     text = _COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), policy)
-    found = [(match.start(), match[1]) for match in re.finditer(rf'\b({"|".join(tables.OPENBAO_UNKNOWN_KEYS)})"?\s*[=:]', text)]
+    found = [
+        (match.start(), match[1])
+        for match in re.finditer(rf'\b({"|".join(tables.OPENBAO_UNKNOWN_KEYS)})"?\s*[=:]', text)
+    ]
     for listed in re.finditer(r'\bcapabilities"?\s*[=:]\s*\[[^\]]*', text):
         words = re.finditer(f'"({"|".join(tables.OPENBAO_UNKNOWN_CAPABILITIES)})"', listed[0])
         found += [(listed.start() + word.start(), word[1]) for word in words]
@@ -53,15 +66,24 @@ def token_refusal(reader: Reader) -> str:
     """Return why the task's token cannot be used for a move, or ""."""
     token = reader.get("auth/token/lookup-self")
     if token.get("num_uses") or token.get("type") == "batch":
-        return "The token of this run is a batch token or has a limited number of uses, so it would not last. Use a root token."
+        return (
+            "The token of this run is a batch token or has a limited number of uses, so it would not last. Use a root "
+            "token."
+        )
     for name in sorted({*token["policies"], *(token.get("identity_policies") or ())} - {"root"}):
         if any(key in reader.find(POLICIES + name).get("policy", "") for key in LIST_LIMITS):
-            return f"The policy {name} shortens the lists that this token gets, which could hide differences. Use a root token."
+            return (
+                f"The policy {name} shortens the lists that this token gets, which could hide differences. Use a root "
+                "token."
+            )
     return ""
 
 
 class Check:
-    """The report on moving one cluster to the product `to`. With `settings`, it also names those that OpenBao 2.6 does not declare."""
+    """The report on moving one cluster to the product `to`.
+
+    With `settings`, it also names those that OpenBao 2.6 does not declare.
+    """
 
     def __init__(self, reader: Reader, to: str, leave_behind: t.Collection[str], settings: bool = True) -> None:
         self._reader, self._to, self._compares_settings = reader, to, settings
@@ -103,7 +125,9 @@ class Check:
             "left_behind": self._left_behind,
             "findings": entries,
             "accepted": self._accepted_findings,
-            "remove_after": sorted([*self._unused, *(entry["name"] for entry in self._left_behind if entry["accepted"])]),
+            "remove_after": sorted(
+                [*self._unused, *(entry["name"] for entry in self._left_behind if entry["accepted"])]
+            ),
             "refusals": self._refusals,
             "audit_files": sorted({file for file in files if file and file not in ("stdout", "stderr", "discard")}),
             "audit_devices": masked(reader.get("sys/audit")),
@@ -111,7 +135,11 @@ class Check:
         }
 
     def _file_devices(self) -> list[Json]:
-        return [device for device in self._reader.get("sys/audit").values() if device["type"] == "file" and device.get("options")]
+        return [
+            device
+            for device in self._reader.get("sys/audit").values()
+            if device["type"] == "file" and device.get("options")
+        ]
 
     def _token(self) -> None:
         if refusal := token_refusal(self._reader):
@@ -121,23 +149,28 @@ class Check:
         except Forbidden as exc:
             self._refusals.append(f"The token of this run cannot make the move ({exc}). Use a root token.")
         if ttl := self._reader.get("auth/token/lookup-self").get("ttl"):
-            self._notes.append(f"The token of this run expires in {ttl // 60} minutes. It must last until the move has ended.")
+            self._notes.append(
+                f"The token of this run expires in {ttl // 60} minutes. It must last until the move has ended."
+            )
 
     def _server(self, seal: Json) -> None:
         if seal.get("storage_type") != "raft":
             self._refusals.append(
-                f"The old cluster has the storage {seal.get('storage_type')}, which has no snapshots. Move its data to Raft storage first."
+                f"The old cluster has the storage {seal.get('storage_type')}, which has no snapshots. Move its data to "
+                "Raft storage first."
             )
         if "+ent" in self._reader.version and self._to != "vault":
-            self._refusals.append("The old cluster runs Vault Enterprise. Only the data of the community edition can be moved.")
+            self._refusals.append(
+                "The old cluster runs Vault Enterprise. Only the data of the community edition can be moved."
+            )
         if seal.get("migration"):
             self._refusals.append("The old cluster is in the middle of a seal migration. Finish that first.")
         tuned, own = self._reader.get("sys/mounts/sys/tune"), self._reader.get("sys/mounts")["sys/"]["config"]
         for setting in ("default_lease_ttl", "max_lease_ttl"):
             if not own.get(setting) and tuned.get(setting) != DEFAULT_TTL_S:
                 self._notes.append(
-                    f"The old servers' configuration sets {setting} to {tuned.get(setting)} seconds. No snapshot holds that, so set it "
-                    "for the new servers too."
+                    f"The old servers' configuration sets {setting} to {tuned.get(setting)} seconds. No snapshot holds "
+                    "that, so set it for the new servers too."
                 )
 
     def _plugins(self) -> None:
@@ -145,8 +178,9 @@ class Check:
             if not plugin.get("builtin"):
                 version = f" -version={plugin['version']}" if plugin.get("version") else ""
                 self._refusals.append(
-                    f"The catalogue has the external plugin {plugin['name']}, with which OpenBao cannot enable auth methods. Disable its "
-                    f"mounts, and run: vault plugin deregister{version} {plugin['type']} {plugin['name']}"
+                    f"The catalogue has the external plugin {plugin['name']}, with which OpenBao cannot enable auth "
+                    f"methods. Disable its mounts, and run: vault plugin deregister{version} {plugin['type']} "
+                    f"{plugin['name']}"
                 )
 
     def _texts(self, names: t.Sequence[str]) -> dict[str, str]:
@@ -155,15 +189,18 @@ class Check:
     def _ignored_templates(self, texts: t.Mapping[str, str]) -> None:
         if names := [name for name, text in texts.items() if templates.used_in(text)]:
             self._refusals.append(
-                f"holdfast {self._reader.version} ignores rules with identity templates, and the new cluster would apply them. "
-                f"Remove them from these policies until after the move: {_listed(names)}."
+                f"holdfast {self._reader.version} ignores rules with identity templates, and the new cluster would "
+                f"apply them. Remove them from these policies until after the move: {_listed(names)}."
             )
 
     def _templates(self, texts: t.Mapping[str, str], values: templates.Values) -> None:
         for name, text in texts.items():
             for template, denies in templates.used_in(text).items():
                 if owners := values.rejected(template):
-                    fact = f"OpenBao ignores the rules with {template} in the policy {name} for a value with /, * or +: {_listed(owners)}."
+                    fact = (
+                        f"OpenBao ignores the rules with {template} in the policy {name} for a value with /, * or +: "
+                        f"{_listed(owners)}."
+                    )
                     if denies:
                         self._refusals.append(f"{fact} One of them is a deny rule, so change the value or the policy.")
                     else:
@@ -173,16 +210,16 @@ class Check:
                         )
                 if denies and (logins := values.set_at_login(template)):
                     self._refusals.append(
-                        f"A deny rule of the policy {name} needs the alias_metadata of {_listed(logins)}, which OpenBao ignores. Change "
-                        "the policy, or remove that setting."
+                        f"A deny rule of the policy {name} needs the alias_metadata of {_listed(logins)}, which "
+                        "OpenBao ignores. Change the policy, or remove that setting."
                     )
 
     def _policies(self, texts: t.Mapping[str, str]) -> None:
         for name, text in texts.items():
             for line, word in unknown_to_openbao(text):
                 self._refusals.append(
-                    f"The policy {name} has {word} in line {line}. OpenBao cannot parse that, and would fail every request of its "
-                    "tokens. Remove it from the policy."
+                    f"The policy {name} has {word} in line {line}. OpenBao cannot parse that, and would fail every "
+                    "request of its tokens. Remove it from the policy."
                 )
 
     def _mounts(self, mounts: t.Mapping[str, Json]) -> None:
@@ -200,32 +237,41 @@ class Check:
         if names := [entry["name"] for entry in self._left_behind if not entry["accepted"]]:
             self._refusals.append(f"OpenBao cannot serve {', '.join(names)}{findings.ACCEPT}.")
         if unused := sorted(self._accepted - {name.strip("/") for name in self._staying}):
-            self._notes.append(f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind.")
+            self._notes.append(
+                f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind."
+            )
 
     def _connections(self, mount: str) -> None:
         for name in self._reader.keys(f"{mount}config/"):
             plugin = self._reader.get(f"{mount}config/{name}").get("plugin_name")
             if plugin not in tables.OPENBAO_TYPES["database"]:
                 self._refusals.append(
-                    f"The connection {mount}config/{name} uses {plugin}, which OpenBao lacks. Delete the connection first."
+                    f"The connection {mount}config/{name} uses {plugin}, which OpenBao lacks. Delete the connection "
+                    "first."
                 )
 
     def _transit_keys(self, mount: str) -> None:
         paths = [f"{mount}keys/{name}" for name in self._reader.keys(f"{mount}keys/")]
         for path, key in zip(paths, self._reader.each(self._reader.get, paths)):
             if key["type"] not in tables.OPENBAO_TYPES["transit"]:
-                self._findings.append(findings.changed(Item("key", path, {}, route="transit/keys/{}"), "type", self._to))
+                self._findings.append(
+                    findings.changed(Item("key", path, {}, route="transit/keys/{}"), "type", self._to)
+                )
 
     def _settings(self) -> None:
         if self._compares_settings:
             survey = Survey(self._reader, Hasher(secrets.token_hex()), [self._reader.product, self._to], self._staying)
             self._findings += findings.undeclared(survey.take_settings(), openbao_fields.FIELDS, self._to)
-            self._refusals += [f"{path} {reason}, so it cannot be checked." for path, reason in sorted(survey.unreadable.items())]
+            self._refusals += [
+                f"{path} {reason}, so it cannot be checked." for path, reason in sorted(survey.unreadable.items())
+            ]
 
     def _lockouts(self) -> None:
         locked = self._optional("sys/locked-users").get("total")
         if locked and self._to != "holdfast":
-            self._notes.append(f"Users who are locked out after failed logins may be able to log in again after the move: {locked}.")
+            self._notes.append(
+                f"Users who are locked out after failed logins may be able to log in again after the move: {locked}."
+            )
 
     def _issuers(self) -> None:
         """Note the tokens whose issuer is the server's address, which the move changes."""
@@ -234,17 +280,20 @@ class Check:
         used = [kind for kind in ("role", "client") if self._reader.keys(f"identity/oidc/{kind}/")]
         if "role" in used and not self._reader.get("identity/oidc/config").get("issuer"):
             self._notes.append(
-                "Identity tokens will have the new cluster's address as their iss, which relying parties may reject. To keep it, set "
-                "issuer in identity/oidc/config before the move."
+                "Identity tokens will have the new cluster's address as their iss, which relying parties may reject. "
+                "To keep it, set issuer in identity/oidc/config before the move."
             )
         if "client" in used:
             self._notes.append(
-                "An OIDC provider without an issuer will have the new cluster's address as its iss. To keep it, set issuer in "
-                "identity/oidc/provider/NAME before the move."
+                "An OIDC provider without an issuer will have the new cluster's address as its iss. To keep it, set "
+                "issuer in identity/oidc/provider/NAME before the move."
             )
 
     def _optional(self, path: str) -> Json:
-        """Return the data at a path that only a note needs. Older versions lack it, and the token may not be allowed to read it."""
+        """Return the data at a path that only a note needs.
+
+        Older versions lack it, and the token may not be allowed to read it.
+        """
         try:
             return self._reader.get(path)
         except Unreadable:
@@ -258,7 +307,11 @@ class Check:
         reader, staying = self._reader, self._staying
         moving = {path: mount for path, mount in mounts.items() if path not in staying}
         engines = {path: mount for path, mount in moving.items() if not path.startswith("auth/")}
-        roots = [path + "metadata/" * (_kv.version(mount) == 2) for path, mount in engines.items() if mount["type"] in _kv.ENGINES]
+        roots = [
+            path + "metadata/" * (_kv.version(mount) == 2)
+            for path, mount in engines.items()
+            if mount["type"] in _kv.ENGINES
+        ]
         return {
             "mounts": len(engines),
             "auth_methods": len(moving) - len(engines),

@@ -27,7 +27,8 @@ class Expected:
     - `dropped`: tokens, users and roles that must not arrive.
     - `kept_tokens`: the only tokens that may arrive, or None for all.
     - `replaced`: the API paths of the policies that get the target's own text.
-    - `accepted`: the names of the findings that the operator has accepted, and of the settings that the converter has stored.
+    - `accepted`: the names of the findings that the operator has accepted, and of the settings that the converter has
+      stored.
     """
 
     to: str = ""
@@ -56,7 +57,9 @@ class Expected:
                 frozenset([*(report.get("accepted") or ()), *(f"{one['name']}:{one['field']}" for one in stored)]),
             )
         except (KeyError, TypeError):
-            raise RaftError("report has an unknown form: pass the JSON report of the converter, or the result of migration_check") from None
+            raise RaftError(
+                "report has an unknown form: pass the JSON report of the converter, or the result of migration_check"
+            ) from None
 
     def leaves(self, item: Item) -> bool:
         """Return whether the object belongs to something that stays behind."""
@@ -96,7 +99,8 @@ class Comparison:
         self.excused: t.Counter[str] = collections.Counter()
         self._changed_policies: set[str] = set()
         before, after = ({(item.kind, item.name): item for item in inventory.items} for inventory in (old, new))
-        for key in sorted({*before, *after}, key=lambda key: (key[0] != "policy", key)):  # Tokens depend on the policies.
+        # Tokens depend on the policies.
+        for key in sorted({*before, *after}, key=lambda key: (key[0] != "policy", key)):
             self._compare(before.get(key) or after[key], before.get(key), after.get(key))
 
     def _compare(self, item: Item, old: Item | None, new: Item | None) -> None:
@@ -107,9 +111,14 @@ class Comparison:
         if item.kind == tables.CONFIGURATION and not (old and new):  # Only one product has this path.
             old, new = (side or item._replace(fields={}, exact=False) for side in (old, new))
         if new is None:
-            found, problem = [Finding(item.kind, item.name, findings.MISSING, f"{target} does not have this {item.kind}.")], "is missing"
+            found, problem = (
+                [Finding(item.kind, item.name, findings.MISSING, f"{target} does not have this {item.kind}.")],
+                "is missing",
+            )
         elif old is None or self._expected.drops(item):
-            problem = "has arrived, although the report says that it is dropped" if old else "exists only in the new cluster"
+            problem = (
+                "has arrived, although the report says that it is dropped" if old else "exists only in the new cluster"
+            )
             found = [Finding(item.kind, item.name, findings.ADDED, f"This {item.kind} {problem}.")]
         else:
             found = self._different_fields(old, new)
@@ -151,7 +160,9 @@ class Comparison:
             before, after = old.fields.get(field), new.fields.get(field)
             if same(before, after) or (not (before and after) and self._has_expired(old, field)):
                 continue
-            if field.startswith(CAPABILITIES) and (explained or POLICIES + field[len(CAPABILITIES) :] in self._expected.replaced):
+            if field.startswith(CAPABILITIES) and (
+                explained or POLICIES + field[len(CAPABILITIES) :] in self._expected.replaced
+            ):
                 continue
             if before and not after:
                 if field not in old.defaults:

@@ -2,7 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The program that restores the old cluster's snapshot in a sandbox on a new host, and takes the inventory of that copy."""
+"""The program that restores the old cluster's snapshot in a sandbox on a new host, and takes the inventory of that
+copy.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import 
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Hasher
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import RATE_LIMIT_WAIT_S, Json, Source, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import (
+    RATE_LIMIT_WAIT_S,
+    Json,
+    Source,
+    Unreadable,
+)
 
 RATE_LIMITED = 429
 
@@ -42,11 +49,16 @@ class Copy(Source):
 
 
 def survey(order: Order, found: dict[str, t.Any]) -> None:
-    """Add the copy's inventory to `found`, with the paths that it cannot serve. `order.task` has the arguments of the Survey."""
+    """Add the copy's inventory to `found`, with the paths that it cannot serve.
+
+    `order.task` has the arguments of the Survey.
+    """
     with inside.restored(order, found) as server:
         copy = Copy(server.api, order.product, found["version"])
         Browser(server.api).disable_audit()
-        reading = Survey(copy, Hasher(order.task["key"]), order.task["products"], order.task["left_behind"], order.task["samples"])
+        reading = Survey(
+            copy, Hasher(order.task["key"]), order.task["products"], order.task["left_behind"], order.task["samples"]
+        )
         inventory = reading.take()
         for item in inventory.items:
             if probe := tables.PROBES.get(item.route):

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Findings: the differences that a move would cause, and that the operator can accept one by one. This module does no I/O."""
+"""Findings: the differences that a move would cause, and that the operator can accept one by one.
+
+This module does no I/O.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,10 @@ MISSING, ADDED, UNUSABLE = "missing", "added", "unusable"
 
 
 class Finding(t.NamedTuple):
-    """One difference. `path` is the API path of the object, or a token's accessor. `effect` is one or more sentences."""
+    """One difference.
+
+    `path` is the API path of the object, or a token's accessor. `effect` is one or more sentences.
+    """
 
     kind: str
     path: str
@@ -42,18 +48,32 @@ def is_name(name: str) -> bool:
 def dropped(item: Item, field: str, product: str) -> Finding:
     """Return the finding that `product` does not have a field that is set."""
     known = tables.EFFECTS.get((item.route, field))
-    general = "A login that it refuses today may succeed." if item.name.startswith("auth/") else "What it controls will change."
-    return Finding(item.kind, item.name, field, f"{tables.NAMES[product]} drops {field} of this {item.kind}. {known or general}")
+    general = (
+        "A login that it refuses today may succeed."
+        if item.name.startswith("auth/")
+        else "What it controls will change."
+    )
+    return Finding(
+        item.kind, item.name, field, f"{tables.NAMES[product]} drops {field} of this {item.kind}. {known or general}"
+    )
 
 
 def changed(item: Item, field: str, product: str) -> Finding:
     """Return the finding that `product` reads another value for a field."""
     known = tables.EFFECTS.get((item.route, field), "")
-    return Finding(item.kind, item.name, field, f"{tables.NAMES[product]} reads another {field} for this {item.kind}. {known}".rstrip())
+    return Finding(
+        item.kind,
+        item.name,
+        field,
+        f"{tables.NAMES[product]} reads another {field} for this {item.kind}. {known}".rstrip(),
+    )
 
 
 def lost_logins(report: t.Mapping[str, t.Any]) -> list[Finding]:
-    """Return the users and roles that the converter's report leaves out. Unlike a token or a secret ID, no client can replace them."""
+    """Return the users and roles that the converter's report leaves out.
+
+    Unlike a token or a secret ID, no client can replace them.
+    """
     return [
         Finding(login["kind"], login["name"], MISSING, f"It does not move: {login['reason']}")
         for login in report.get("log_in_again") or ()
@@ -62,7 +82,9 @@ def lost_logins(report: t.Mapping[str, t.Any]) -> list[Finding]:
 
 
 def undeclared(old: Inventory, declared: t.Mapping[str, t.Collection[str]], product: str) -> list[Finding]:
-    """Return the settings that are set in `old`, and that `product` does not declare. `declared` has its fields by route.
+    """Return the settings that are set in `old`, and that `product` does not declare.
+
+    `declared` has its fields by route.
 
     This is weaker than reading a copy. It misses a field that both products declare, but read differently.
     """
@@ -70,7 +92,9 @@ def undeclared(old: Inventory, declared: t.Mapping[str, t.Collection[str]], prod
         dropped(item, field, product)
         for item in old.items
         for field in sorted(item.fields)
-        if field not in item.defaults and field in old.declared.get(item.route, ()) and field not in declared.get(item.route, ())
+        if field not in item.defaults
+        and field in old.declared.get(item.route, ())
+        and field not in declared.get(item.route, ())
     ]
 
 

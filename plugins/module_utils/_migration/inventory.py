@@ -22,7 +22,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.source im
 POLICIES = "sys/policies/acl/"
 CAPABILITIES = "capabilities from "  # Followed by a policy's name, this is a field of a token.
 NOT_CONFIGURED = ("haven't been configured", "no default issuer")  # The SSH engine says so with the status 400.
-GONE = ("invalid accessor", "bad token", "token not found", "failed to find accessor entry")  # It has expired since it was listed.
+# It has expired since it was listed.
+GONE = ("invalid accessor", "bad token", "token not found", "failed to find accessor entry")
 
 
 def mounts_of(reader: Source) -> dict[str, Json]:
@@ -42,14 +43,20 @@ def sample_paths(policy: str) -> list[str]:
     """
     try:
         words = _policy.tokens(policy)
-        rules = [json.loads(words[place + 1]) for place, word in enumerate(words[:-1]) if word == '"path"' and words[place + 1][0] == '"']
+        rules = [
+            json.loads(words[place + 1])
+            for place, word in enumerate(words[:-1])
+            if word == '"path"' and words[place + 1][0] == '"'
+        ]
         if policy.lstrip().startswith("{"):
             listed = json.loads(policy).get("path") or {}
             rules = [rule for group in (listed if isinstance(listed, list) else [listed]) for rule in group]
     except (RaftError, ValueError):
         return []  # Its text is still compared.
     paths = {rule.lstrip("/").replace("+", "x").replace("*", "x") for rule in rules if "{{" not in rule}
-    return sorted(path for path in paths if path and not (path.startswith(("sys/", "auth/")) and path != path.lower().rstrip("/")))
+    return sorted(
+        path for path in paths if path and not (path.startswith(("sys/", "auth/")) and path != path.lower().rstrip("/"))
+    )
 
 
 def _usable(policies: t.Iterable[str] | None) -> list[str]:
@@ -66,7 +73,8 @@ def _comparable(principal: Json) -> Json:
     found = {**principal, "policies": _usable(principal.get("policies"))}
     if "aliases" in principal:
         return {**found, "aliases": [stable(alias) for alias in principal["aliases"] or ()]}
-    if principal.get("type") == "external" and not principal.get("alias"):  # It loses each entity at that one's next login.
+    # It loses each entity at that one's next login.
+    if principal.get("type") == "external" and not principal.get("alias"):
         found["member_entity_ids"] = None
     return {**found, "alias": stable(principal.get("alias") or {})}
 
@@ -74,8 +82,8 @@ def _comparable(principal: Json) -> Json:
 class Survey:
     """One reading of a cluster.
 
-    `products` are those of both clusters, as far as they are known, and `left_behind` the mounts whose contents are not read.
-    `samples` are those of the old cluster, if this is the new one.
+    `products` are those of both clusters, as far as they are known, and `left_behind` the mounts whose contents are not
+    read. `samples` are those of the old cluster, if this is the new one.
     After `take`, `unreadable` maps each path that could not be read to the reason.
     """
 
@@ -112,7 +120,10 @@ class Survey:
         return self._found
 
     def take_settings(self) -> Inventory:
-        """Read only the mounts that declare their settings. The time for this does not grow with the secrets, tokens and entities."""
+        """Read only the mounts that declare their settings.
+
+        The time for this does not grow with the secrets, tokens and entities.
+        """
         for path, mount in sorted(mounts_of(self._reader).items()):
             if mount["type"] not in (*_kv.TYPES, "identity"):
                 self._mount(path, mount)
@@ -149,7 +160,9 @@ class Survey:
         fields.update({field: self._hasher.exact(name, value) for field, value in (verbatim or {}).items()})
         if route:
             declared = {**self._defaults.get(route, {}), **tables.UNDECLARED_DEFAULTS.get(route, {})}
-            more["defaults"] = [field for field, value in stable.items() if schema.is_default(value, declared.get(field))]
+            more["defaults"] = [
+                field for field, value in stable.items() if schema.is_default(value, declared.get(field))
+            ]
         self._found.items.append(Item(kind, name, fields, **more))
 
     def _policy(self, name: str) -> None:
@@ -215,9 +228,21 @@ class Survey:
             values = _comparable(values)
         if self._with_holdfast and (family, listing.kind) == ("transit", "key"):
             self._use_key(mount, key, values)
-        if self._with_holdfast and (family, listing.kind) == ("pki", "issuer") and values["key_id"] and "crl-signing" in values["usage"]:
+        if (
+            self._with_holdfast
+            and (family, listing.kind) == ("pki", "issuer")
+            and values["key_id"]
+            and "crl-signing" in values["usage"]
+        ):
             values = {**values, "crl": bool(self._reader.get(f"{name}/crl").get("crl"))}
-        self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area, route=self._route(f"{family}/{listing.entry}"))
+        self._add(
+            listing.kind,
+            name,
+            values,
+            exact=listing.exact,
+            owner=listing.area,
+            route=self._route(f"{family}/{listing.entry}"),
+        )
 
     def _use_key(self, mount: str, key: str, settings: Json) -> None:
         """Make samples with a transit key of the old cluster, or try them on that of the new one."""
@@ -240,7 +265,12 @@ class Survey:
         if custom := values.pop("custom_metadata", None):
             verbatim["custom_metadata"] = custom
         for number, version in (values.pop("versions", None) or {}).items():
-            values.update({f"{field} of version {number}": version.get(field) for field in ("created_time", "deletion_time", "destroyed")})
+            values.update(
+                {
+                    f"{field} of version {number}": version.get(field)
+                    for field in ("created_time", "deletion_time", "destroyed")
+                }
+            )
             field, ends = f"value of version {number}", _kv.deletion_time(version)
             if ends:
                 expires[field] = int(ends)
@@ -255,7 +285,10 @@ class Survey:
     def _approles(self, mount: str) -> None:
         def role(name: str) -> None:
             self._add(
-                "role", name, {**self._reader.get(name), **self._reader.get(f"{name}/role-id")}, route=self._route("auth/approle/role/{}")
+                "role",
+                name,
+                {**self._reader.get(name), **self._reader.get(f"{name}/role-id")},
+                route=self._route("auth/approle/role/{}"),
             )
             secret_ids.extend(f"{name}/secret-id/{accessor}" for accessor in self._keys(f"{name}/secret-id/"))
 
@@ -286,16 +319,28 @@ class Survey:
             allowed = {}  # OpenBao and Vault respond so if the entity is disabled or deleted.
         if allowed is None:
             return
-        common = {path: sorted(set(allowed.get(path) or ()) - set(tables.UNCOMMON_CAPABILITIES)) or ["deny"] for path in paths}
+        common = {
+            path: sorted(set(allowed.get(path) or ()) - set(tables.UNCOMMON_CAPABILITIES)) or ["deny"] for path in paths
+        }
         verbatim = {CAPABILITIES + policy: [common[path] for path in paths] for policy, paths in named.items()}
         ends = unix_time(values.get("expire_time"))
-        self._add("token", accessor, values, verbatim, expires={WHOLE: int(ends)} if ends else {}, owner=values["path"], policies=policies)
+        self._add(
+            "token",
+            accessor,
+            values,
+            verbatim,
+            expires={WHOLE: int(ends)} if ends else {},
+            owner=values["path"],
+            policies=policies,
+        )
 
     def _capabilities(self, accessor: str, paths: t.Sequence[str]) -> Json | None:
         """Return a token's capabilities by path, or None if the token no longer exists."""
         found: dict[str, t.Any] = {}
         for first in range(0, len(paths), PATHS_PER_REQUEST):
-            batch = self._look_up("sys/capabilities-accessor", {"accessor": accessor, "paths": paths[first : first + PATHS_PER_REQUEST]})
+            batch = self._look_up(
+                "sys/capabilities-accessor", {"accessor": accessor, "paths": paths[first : first + PATHS_PER_REQUEST]}
+            )
             if batch is None:
                 return None
             found.update(batch)

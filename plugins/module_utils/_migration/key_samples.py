@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Ciphertexts, signatures and HMACs of the old cluster's transit keys, which the new cluster must accept. No request stores anything."""
+"""Ciphertexts, signatures and HMACs of the old cluster's transit keys, which the new cluster must accept.
+
+No request stores anything.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +17,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables im
 
 Samples = t.Mapping[str, t.Sequence[t.Sequence[str]]]  # The kind and the text of each sample, by the path of its key.
 MESSAGE = {"input": base64.b64encode(b"holdfast migration").decode()}
-# For each kind, the field that says whether a key can make it, and the path that does. `encrypt` would create a key that was just deleted.
-MAKERS = {"ciphertext": ("supports_encryption", "datakey/wrapped"), "signature": ("supports_signing", "sign"), "hmac": ("", "hmac")}
+# For each kind, the field that says whether a key can make it, and the path that does. `encrypt` would create a key
+# that was just deleted.
+MAKERS = {
+    "ciphertext": ("supports_encryption", "datakey/wrapped"),
+    "signature": ("supports_signing", "sign"),
+    "hmac": ("", "hmac"),
+}
 
 
 def make(reader: Source, mount: str, name: str, key: Json) -> list[t.Sequence[str]]:
@@ -32,7 +40,10 @@ def make(reader: Source, mount: str, name: str, key: Json) -> list[t.Sequence[st
 
 
 def rejected(reader: Source, mount: str, name: str, samples: t.Iterable[t.Sequence[str]]) -> list[str]:
-    """Return the kinds of samples that a key does not accept. A ciphertext is authenticated, so only its own key decrypts it."""
+    """Return the kinds of samples that a key does not accept.
+
+    A ciphertext is authenticated, so only its own key decrypts it.
+    """
 
     def accepts(kind: str, text: str) -> bool:
         try:

@@ -8,122 +8,141 @@ from __future__ import annotations
 
 _NAMES = {
     "auth/approle/role/{}": """
-        bind_secret_id bound_cidr_list local_secret_ids period policies role_id secret_id_bound_cidrs secret_id_num_uses secret_id_ttl
-        token_bound_cidrs token_explicit_max_ttl token_max_ttl token_no_default_policy token_num_uses token_period token_policies
-        token_strictly_bind_ip token_ttl token_type
+        bind_secret_id bound_cidr_list local_secret_ids period policies role_id secret_id_bound_cidrs secret_id_num_uses
+        secret_id_ttl token_bound_cidrs token_explicit_max_ttl token_max_ttl token_no_default_policy token_num_uses
+        token_period token_policies token_strictly_bind_ip token_ttl token_type
     """,
     "auth/cert/certs/{}": """
-        allowed_common_names allowed_dns_sans allowed_email_sans allowed_metadata_extensions allowed_names allowed_organizational_units
-        allowed_uri_sans bound_cidrs certificate display_name lease max_ttl ocsp_ca_certificates ocsp_enabled ocsp_fail_open
-        ocsp_query_all_servers ocsp_servers_override period policies required_extensions token_bound_cidrs token_explicit_max_ttl
-        token_max_ttl token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip token_ttl token_type ttl
+        allowed_common_names allowed_dns_sans allowed_email_sans allowed_metadata_extensions allowed_names
+        allowed_organizational_units allowed_uri_sans bound_cidrs certificate display_name lease max_ttl
+        ocsp_ca_certificates ocsp_enabled ocsp_fail_open ocsp_query_all_servers ocsp_servers_override period policies
+        required_extensions token_bound_cidrs token_explicit_max_ttl token_max_ttl token_no_default_policy
+        token_num_uses token_period token_policies token_strictly_bind_ip token_ttl token_type ttl
     """,
     "auth/cert/config": "disable_binding enable_identity_alias_metadata ocsp_cache_size",
     "auth/cert/crls/{}": "crl url",
-    "auth/jwt/cel/role/{}": "bound_audiences cel_program clock_skew_leeway expiration_leeway message not_before_leeway",
+    "auth/jwt/cel/role/{}": """
+        bound_audiences cel_program clock_skew_leeway expiration_leeway message not_before_leeway
+    """,
     "auth/jwt/config": """
-        bound_issuer default_role jwks_ca_pem jwks_url jwt_supported_algs jwt_validation_pubkeys namespace_in_state oidc_client_id
-        oidc_client_secret oidc_discovery_ca_pem oidc_discovery_url oidc_response_mode oidc_response_types override_allowed_server_names
-        provider_config skip_jwks_validation
+        bound_issuer default_role jwks_ca_pem jwks_url jwt_supported_algs jwt_validation_pubkeys namespace_in_state
+        oidc_client_id oidc_client_secret oidc_discovery_ca_pem oidc_discovery_url oidc_response_mode
+        oidc_response_types override_allowed_server_names provider_config skip_jwks_validation
     """,
     "auth/jwt/role/{}": """
-        allowed_redirect_uris bound_audiences bound_cidrs bound_claims bound_claims_type bound_subject callback_mode claim_mappings
-        clock_skew_leeway expiration_leeway groups_claim max_age max_ttl not_before_leeway num_uses oauth2_metadata
-        oidc_disable_confirmation oidc_scopes period policies poll_interval role_type token_bound_cidrs token_explicit_max_ttl
-        token_max_ttl token_no_default_policy token_num_uses token_period token_policies token_policies_template_claims
-        token_strictly_bind_ip token_ttl token_type ttl user_claim user_claim_json_pointer verbose_oidc_logging
+        allowed_redirect_uris bound_audiences bound_cidrs bound_claims bound_claims_type bound_subject callback_mode
+        claim_mappings clock_skew_leeway expiration_leeway groups_claim max_age max_ttl not_before_leeway num_uses
+        oauth2_metadata oidc_disable_confirmation oidc_scopes period policies poll_interval role_type token_bound_cidrs
+        token_explicit_max_ttl token_max_ttl token_no_default_policy token_num_uses token_period token_policies
+        token_policies_template_claims token_strictly_bind_ip token_ttl token_type ttl user_claim
+        user_claim_json_pointer verbose_oidc_logging
     """,
     "auth/kerberos/config": "add_group_aliases decode_pac keytab remove_instance_name service_account",
     "auth/kerberos/config/ldap": """
-        anonymous_group_search binddn bindpass case_sensitive_names certificate client_tls_cert client_tls_key connection_timeout
-        deny_null_bind dereference_aliases discoverdn groupattr groupdn groupfilter insecure_tls max_page_size request_timeout starttls
-        tls_max_version tls_min_version token_bound_cidrs token_explicit_max_ttl token_max_ttl token_no_default_policy token_num_uses
-        token_period token_policies token_strictly_bind_ip token_ttl token_type upndomain url use_pre111_group_cn_behavior
-        use_token_groups userattr userdn userfilter username_as_alias
+        anonymous_group_search binddn bindpass case_sensitive_names certificate client_tls_cert client_tls_key
+        connection_timeout deny_null_bind dereference_aliases discoverdn groupattr groupdn groupfilter insecure_tls
+        max_page_size request_timeout starttls tls_max_version tls_min_version token_bound_cidrs token_explicit_max_ttl
+        token_max_ttl token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip
+        token_ttl token_type upndomain url use_pre111_group_cn_behavior use_token_groups userattr userdn userfilter
+        username_as_alias
     """,
     "auth/kerberos/groups/{}": "policies",
     "auth/kubernetes/config": """
-        disable_iss_validation disable_local_ca_jwt issuer kubernetes_ca_cert kubernetes_host pem_keys token_reviewer_jwt
+        disable_iss_validation disable_local_ca_jwt issuer kubernetes_ca_cert kubernetes_host pem_keys
+        token_reviewer_jwt
     """,
     "auth/kubernetes/role/{}": """
         alias_name_source audience bound_cidrs bound_service_account_names bound_service_account_namespace_selector
-        bound_service_account_namespaces max_ttl num_uses period policies token_bound_cidrs token_explicit_max_ttl token_max_ttl
-        token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip token_ttl token_type ttl
+        bound_service_account_namespaces max_ttl num_uses period policies token_bound_cidrs token_explicit_max_ttl
+        token_max_ttl token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip
+        token_ttl token_type ttl
     """,
     "auth/ldap/config": """
-        anonymous_group_search binddn bindpass case_sensitive_names certificate client_tls_cert client_tls_key connection_timeout
-        deny_null_bind dereference_aliases discoverdn groupattr groupdn groupfilter insecure_tls max_page_size request_timeout starttls
-        tls_max_version tls_min_version token_bound_cidrs token_explicit_max_ttl token_max_ttl token_no_default_policy token_num_uses
-        token_period token_policies token_strictly_bind_ip token_ttl token_type upndomain url use_pre111_group_cn_behavior
-        use_token_groups userattr userdn userfilter username_as_alias
+        anonymous_group_search binddn bindpass case_sensitive_names certificate client_tls_cert client_tls_key
+        connection_timeout deny_null_bind dereference_aliases discoverdn groupattr groupdn groupfilter insecure_tls
+        max_page_size request_timeout starttls tls_max_version tls_min_version token_bound_cidrs token_explicit_max_ttl
+        token_max_ttl token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip
+        token_ttl token_type upndomain url use_pre111_group_cn_behavior use_token_groups userattr userdn userfilter
+        username_as_alias
     """,
     "auth/ldap/groups/{}": "policies",
     "auth/ldap/users/{}": "groups policies",
     "auth/radius/config": """
-        dial_timeout host nas_identifier nas_port port read_timeout secret token_bound_cidrs token_explicit_max_ttl token_max_ttl
-        token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip token_ttl token_type
-        unregistered_user_policies
+        dial_timeout host nas_identifier nas_port port read_timeout secret token_bound_cidrs token_explicit_max_ttl
+        token_max_ttl token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip
+        token_ttl token_type unregistered_user_policies
     """,
     "auth/radius/users/{}": "policies",
     "auth/token/roles/{}": """
-        allowed_entity_aliases allowed_policies allowed_policies_glob bound_cidrs disallowed_policies disallowed_policies_glob
-        explicit_max_ttl orphan path_suffix period renewable token_bound_cidrs token_explicit_max_ttl token_no_default_policy
-        token_num_uses token_period token_type
+        allowed_entity_aliases allowed_policies allowed_policies_glob bound_cidrs disallowed_policies
+        disallowed_policies_glob explicit_max_ttl orphan path_suffix period renewable token_bound_cidrs
+        token_explicit_max_ttl token_no_default_policy token_num_uses token_period token_type
     """,
     "auth/userpass/users/{}": """
-        bound_cidrs max_ttl password password_hash policies token_bound_cidrs token_explicit_max_ttl token_max_ttl token_no_default_policy
-        token_num_uses token_period token_policies token_strictly_bind_ip token_ttl token_type ttl
+        bound_cidrs max_ttl password password_hash policies token_bound_cidrs token_explicit_max_ttl token_max_ttl
+        token_no_default_policy token_num_uses token_period token_policies token_strictly_bind_ip token_ttl token_type
+        ttl
     """,
-    "database/config/{}": "allowed_roles password_policy plugin_name plugin_version root_rotation_statements verify_connection",
+    "database/config/{}": """
+        allowed_roles password_policy plugin_name plugin_version root_rotation_statements verify_connection
+    """,
     "database/roles/{}": """
-        creation_statements credential_config credential_type db_name default_ttl max_ttl renew_statements revocation_statements
-        rollback_statements
+        creation_statements credential_config credential_type db_name default_ttl max_ttl renew_statements
+        revocation_statements rollback_statements
     """,
-    "database/static-roles/{}": "credential_config credential_type db_name rotation_period rotation_statements username",
+    "database/static-roles/{}": """
+        credential_config credential_type db_name rotation_period rotation_statements username
+    """,
     "kubernetes/config": "disable_local_ca_jwt kubernetes_ca_cert kubernetes_host service_account_jwt",
     "kubernetes/roles/{}": """
-        allowed_kubernetes_namespace_selector allowed_kubernetes_namespaces extra_annotations extra_labels generated_role_rules
-        kubernetes_role_name kubernetes_role_type name_template service_account_name token_default_audiences token_default_ttl
-        token_max_ttl
+        allowed_kubernetes_namespace_selector allowed_kubernetes_namespaces extra_annotations extra_labels
+        generated_role_rules kubernetes_role_name kubernetes_role_type name_template service_account_name
+        token_default_audiences token_default_ttl token_max_ttl
     """,
     "ldap/config": """
-        anonymous_group_search binddn bindpass case_sensitive_names certificate client_tls_cert client_tls_key connection_timeout
-        deny_null_bind dereference_aliases discoverdn groupattr groupdn groupfilter insecure_tls length max_page_size max_ttl
-        password_policy request_timeout schema skip_static_role_import_rotation starttls tls_max_version tls_min_version ttl upndomain url
-        use_pre111_group_cn_behavior use_token_groups userattr userdn userfilter username_as_alias
+        anonymous_group_search binddn bindpass case_sensitive_names certificate client_tls_cert client_tls_key
+        connection_timeout deny_null_bind dereference_aliases discoverdn groupattr groupdn groupfilter insecure_tls
+        length max_page_size max_ttl password_policy request_timeout schema skip_static_role_import_rotation starttls
+        tls_max_version tls_min_version ttl upndomain url use_pre111_group_cn_behavior use_token_groups userattr userdn
+        userfilter username_as_alias
     """,
     "ldap/library/{}": "disable_check_in_enforcement max_ttl service_account_names ttl",
     "ldap/role/{}": "creation_ldif default_ttl deletion_ldif max_ttl rollback_ldif username_template",
     "ldap/static-role/{}": "dn rotation_period skip_import_rotation username",
     "pki/cel/roles/{}": "cel_program",
-    "pki/config/acme": "allow_role_ext_key_usage allowed_issuers allowed_roles default_directory_policy dns_resolver eab_policy enabled",
+    "pki/config/acme": """
+        allow_role_ext_key_usage allowed_issuers allowed_roles default_directory_policy dns_resolver eab_policy enabled
+    """,
     "pki/config/auto-tidy": """
-        acme_account_safety_buffer enabled interval_duration issuer_safety_buffer maintain_stored_certificate_counts page_size
-        pause_duration publish_stored_certificate_count_metrics revoked_safety_buffer safety_buffer tidy_acme tidy_cert_store
-        tidy_expired_issuers tidy_invalid_certs tidy_move_legacy_ca_bundle tidy_revocation_list tidy_revoked_cert_issuer_associations
-        tidy_revoked_certs
+        acme_account_safety_buffer enabled interval_duration issuer_safety_buffer maintain_stored_certificate_counts
+        page_size pause_duration publish_stored_certificate_count_metrics revoked_safety_buffer safety_buffer tidy_acme
+        tidy_cert_store tidy_expired_issuers tidy_invalid_certs tidy_move_legacy_ca_bundle tidy_revocation_list
+        tidy_revoked_cert_issuer_associations tidy_revoked_certs
     """,
     "pki/config/cluster": "aia_path path",
     "pki/config/crl": """
-        allow_expired_cert_revocation auto_rebuild auto_rebuild_grace_period delta_rebuild_interval disable enable_delta expiry
-        ocsp_disable ocsp_expiry
+        allow_expired_cert_revocation auto_rebuild auto_rebuild_grace_period delta_rebuild_interval disable enable_delta
+        expiry ocsp_disable ocsp_expiry
     """,
     "pki/config/issuers": "default default_follows_latest_issuer",
     "pki/config/keys": "default",
-    "pki/config/urls": "crl_distribution_points delta_crl_distribution_points enable_templating issuing_certificates ocsp_servers",
+    "pki/config/urls": """
+        crl_distribution_points delta_crl_distribution_points enable_templating issuing_certificates ocsp_servers
+    """,
     "pki/issuer/{}": """
         crl_distribution_points delta_crl_distribution_points enable_aia_url_templating issuer_name issuing_certificates
         leaf_not_after_behavior manual_chain ocsp_servers revocation_signature_algorithm usage
     """,
     "pki/key/{}": "key_name",
     "pki/roles/{}": """
-        allow_any_name allow_bare_domains allow_glob_domains allow_globs_in_identity_templates allow_ip_sans allow_localhost
-        allow_subdomains allow_wildcard_certificates allowed_domains allowed_domains_template allowed_ip_sans_cidr allowed_other_sans
-        allowed_serial_numbers allowed_uri_sans allowed_uri_sans_template allowed_user_ids backend basic_constraints_valid_for_non_ca
-        client_flag cn_validations code_signing_flag country email_protection_flag enforce_hostnames ext_key_usage ext_key_usage_oids
-        generate_lease issuer_ref key_bits key_type key_usage locality max_ttl no_store not_after not_after_bound not_before
-        not_before_bound not_before_duration organization ou policy_identifiers postal_code province require_cn server_flag signature_bits
-        street_address ttl use_csr_common_name use_csr_sans use_pss
+        allow_any_name allow_bare_domains allow_glob_domains allow_globs_in_identity_templates allow_ip_sans
+        allow_localhost allow_subdomains allow_wildcard_certificates allowed_domains allowed_domains_template
+        allowed_ip_sans_cidr allowed_other_sans allowed_serial_numbers allowed_uri_sans allowed_uri_sans_template
+        allowed_user_ids backend basic_constraints_valid_for_non_ca client_flag cn_validations code_signing_flag country
+        email_protection_flag enforce_hostnames ext_key_usage ext_key_usage_oids generate_lease issuer_ref key_bits
+        key_type key_usage locality max_ttl no_store not_after not_after_bound not_before not_before_bound
+        not_before_duration organization ou policy_identifiers postal_code province require_cn server_flag
+        signature_bits street_address ttl use_csr_common_name use_csr_sans use_pss
     """,
     "rabbitmq/config/lease": "max_ttl ttl",
     "rabbitmq/roles/{}": "tags vhost_topics vhosts",
@@ -132,20 +151,25 @@ _NAMES = {
     "ssh/config/zeroaddress": "roles",
     "ssh/issuer/{}": "issuer_name",
     "ssh/roles/{}": """
-        algorithm_signer allow_bare_domains allow_commas_in_identity_templates allow_empty_principals allow_host_certificates
-        allow_subdomains allow_user_certificates allow_user_key_ids allowed_critical_options allowed_domains allowed_domains_template
-        allowed_extensions allowed_user_key_lengths allowed_users allowed_users_template cidr_list default_critical_options
-        default_extensions default_extensions_template default_user default_user_template exclude_cidr_list issuer_ref key_id_format
-        key_type max_ttl not_before_duration port ttl
+        algorithm_signer allow_bare_domains allow_commas_in_identity_templates allow_empty_principals
+        allow_host_certificates allow_subdomains allow_user_certificates allow_user_key_ids allowed_critical_options
+        allowed_domains allowed_domains_template allowed_extensions allowed_user_key_lengths allowed_users
+        allowed_users_template cidr_list default_critical_options default_extensions default_extensions_template
+        default_user default_user_template exclude_cidr_list issuer_ref key_id_format key_type max_ttl
+        not_before_duration port ttl
     """,
     "system/config/cors": "allow_credentials allowed_headers allowed_origins enable",
     "system/policies/password/{}": "policy",
-    "system/quotas/config": "enable_rate_limit_audit_logging enable_rate_limit_response_headers rate_limit_exempt_paths",
+    "system/quotas/config": """
+        enable_rate_limit_audit_logging enable_rate_limit_response_headers rate_limit_exempt_paths
+    """,
     "system/quotas/rate-limit/{}": "block_interval inheritable interval path rate role type",
     "totp/code/{}": "code expire_time generated period",
     "totp/keys/{}": "account_name algorithm digits exported generate issuer key key_size period qr_size skew url",
     "transit/cache-config": "size",
     "transit/config/keys": "disable_upsert",
-    "transit/keys/{}": "allow_plaintext_backup auto_rotate_period context convergent_encryption derived exportable key_size type",
+    "transit/keys/{}": """
+        allow_plaintext_backup auto_rotate_period context convergent_encryption derived exportable key_size type
+    """,
 }
 FIELDS = {route: names.split() for route, names in _NAMES.items()}

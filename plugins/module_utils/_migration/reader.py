@@ -42,7 +42,9 @@ class Reader(Source):
         status, content = self._local.connection.request(method, target, sent)
         if status in (200, 204):
             return bytes(content)
-        client = Client(self.leader.url, dataclasses.replace(self.leader.settings, deadline=time.monotonic() + RATE_LIMIT_WAIT_S))
+        client = Client(
+            self.leader.url, dataclasses.replace(self.leader.settings, deadline=time.monotonic() + RATE_LIMIT_WAIT_S)
+        )
         if body is not None:
             return json.dumps({"data": client.put(target, body).data}).encode()
         chunks: list[bytes] = []

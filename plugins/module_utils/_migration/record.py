@@ -44,7 +44,9 @@ class Item(t.NamedTuple):
 
 @dataclasses.dataclass
 class Inventory:
-    """All objects of a cluster. `settings_only` names the mounts whose contents were not read. `declared` has the fields of each route.
+    """All objects of a cluster.
+
+    `settings_only` names the mounts whose contents were not read. `declared` has the fields of each route.
 
     `samples` has what its transit keys have made; see key_samples.py.
     """
@@ -64,7 +66,10 @@ class Inventory:
 
 
 class Hasher:
-    """The HMACs of one run. Each includes the object's name, so the file does not show which objects have equal values."""
+    """The HMACs of one run.
+
+    Each includes the object's name, so the file does not show which objects have equal values.
+    """
 
     def __init__(self, key: str) -> None:
         self._key = key.encode()
@@ -90,7 +95,10 @@ class Hasher:
 
 
 def same(old: str | None, new: str | None) -> bool:
-    """Return whether two HMACs stand for the same value. Times that are less than half a second apart share one of their two."""
+    """Return whether two HMACs stand for the same value.
+
+    Times that are less than half a second apart share one of their two.
+    """
     return old == new or bool(old and new and any(first == second for first, second in zip(old.split(), new.split())))
 
 
@@ -109,7 +117,9 @@ def save(inventory: Inventory, path: str) -> None:
     try:
         _files.write(path, json.dumps({"format": FORMAT, **vars(inventory)}, separators=(",", ":")).encode())
     except OSError as exc:
-        raise RaftError(f"the inventory cannot be written to {path}: {exc.strerror}. Give a path in a writable directory") from exc
+        raise RaftError(
+            f"the inventory cannot be written to {path}: {exc.strerror}. Give a path in a writable directory"
+        ) from exc
 
 
 def load(path: str) -> Inventory:

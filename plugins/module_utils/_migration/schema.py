@@ -36,8 +36,14 @@ class Schema:
     def of(cls, server: Source, mount: str) -> Schema:
         """Ask a mount for its declarations."""
         document = server.help(mount)
-        paths = {re.sub(r"\{\w+\}", "{}", path).lstrip("/"): item for path, item in (document.get("paths") or {}).items()}
-        listed = [path for path, item in paths.items() if any(one["name"] == "list" for one in item.get("get", {}).get("parameters", ()))]
+        paths = {
+            re.sub(r"\{\w+\}", "{}", path).lstrip("/"): item for path, item in (document.get("paths") or {}).items()
+        }
+        listed = [
+            path
+            for path, item in paths.items()
+            if any(one["name"] == "list" for one in item.get("get", {}).get("parameters", ()))
+        ]
         requests = {path: _request(item) for path, item in paths.items() if "post" in item}
         fields = {}
         for path, request in requests.items():
@@ -50,7 +56,10 @@ class Schema:
         return cls(fields, [f"{path.rstrip('/')}/" for path in listed])
 
     def listings(self) -> list[tables.Listing]:
-        """Return the configurations, and the objects that can be listed, written and read. Reading those issues no credentials."""
+        """Return the configurations, and the objects that can be listed, written and read.
+
+        Reading those issues no credentials.
+        """
         found = []
         for path in sorted(self.fields):
             entry = ENTRY.fullmatch(path)
@@ -75,7 +84,8 @@ def type_of(path: str, mount: Json) -> str:
 def is_default(value: t.Any, default: t.Any) -> bool:
     """Return whether a value that a server returns is the declared default. Without one, only an empty value is.
 
-    A server returns an empty value for a field that was never written, whatever its default. Only `false` can be a choice then.
+    A server returns an empty value for a field that was never written, whatever its default. Only `false` can be a
+    choice then.
     """
     default = {"false": False, "true": True}.get(default, default) if isinstance(default, str) else default
     if isinstance(value, bool):

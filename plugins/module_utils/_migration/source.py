@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Parallel reading of a server's API, in which a failed request never looks like an empty answer. It needs only the standard library."""
+"""Parallel reading of a server's API, in which a failed request never looks like an empty answer.
+
+It needs only the standard library.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,10 @@ RATE_LIMIT_WAIT_S = 120.0  # For each request.
 
 
 class Unreadable(RaftError):
-    """The server answered a request with an error. The message omits the server's own text, which could quote stored data."""
+    """The server answered a request with an error.
+
+    The message omits the server's own text, which could quote stored data.
+    """
 
     def __init__(self, path: str, status: int, errors: t.Sequence[str] = ()) -> None:
         self.path, self.status, self.errors = path, status, tuple(errors)
@@ -121,9 +127,15 @@ class Source(abc.ABC):
         except ApiError as exc:
             raise Unreadable(path, exc.status, exc.errors) from None
         try:  # A float would hide a change in the last digits of a long number.
-            return (json.loads(content.decode("utf-8", "surrogateescape"), parse_float=decimal.Decimal)[part] or {}) if content else {}
+            return (
+                (json.loads(content.decode("utf-8", "surrogateescape"), parse_float=decimal.Decimal)[part] or {})
+                if content
+                else {}
+            )
         except (ValueError, KeyError, TypeError):
-            raise RaftError(f"the response to {path} is not that of a secret store: check the address {self._url}") from None
+            raise RaftError(
+                f"the response to {path} is not that of a secret store: check the address {self._url}"
+            ) from None
 
     @abc.abstractmethod
     def _send(self, target: str, body: Json | None) -> bytes:

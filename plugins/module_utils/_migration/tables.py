@@ -4,7 +4,8 @@
 
 """What the proof reads from each type of mount, and what each product lacks. This module does no I/O.
 
-Only paths that issue no credentials and change nothing belong here. The settings that a mount declares are read too; see schema.py.
+Only paths that issue no credentials and change nothing belong here. The settings that a mount declares are read too;
+see schema.py.
 """
 
 from __future__ import annotations
@@ -56,7 +57,10 @@ ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
         _in("entity/id", "entity"),
         _in("group/id", "group"),
         _in("oidc/role", "identity role", area="identity-tokens"),
-        *(_in(f"oidc/{name}", "OIDC setting", area="identity-tokens") for name in ("assignment", "client", "key", "provider", "scope")),
+        *(
+            _in(f"oidc/{name}", "OIDC setting", area="identity-tokens")
+            for name in ("assignment", "client", "key", "provider", "scope")
+        ),
         Listing("OIDC setting", "", "oidc/config", area="identity-tokens"),
         _in("mfa/login-enforcement", "MFA enforcement", area="mfa"),
         _in("mfa/method", "MFA method", area="mfa"),
@@ -80,7 +84,10 @@ ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
 WITH_HOLDFAST: t.Mapping[str, t.Sequence[Listing]] = {
     "pki": (
         Listing("revocation", "certs/revoked/", ""),
-        *(Listing(CONFIGURATION, "", f"config/{name}") for name in ("auto-tidy", "cluster", "crl", "issuers", "keys", "urls")),
+        *(
+            Listing(CONFIGURATION, "", f"config/{name}")
+            for name in ("auto-tidy", "cluster", "crl", "issuers", "keys", "urls")
+        ),
     ),
     "ssh": (Listing(CONFIGURATION, "", "config/ca"),),
     "transit": (Listing(CONFIGURATION, "", "config/keys"),),
@@ -112,7 +119,8 @@ VOLATILE: t.Mapping[str, t.Collection[str]] = {
     "secret": ("last_updated_by", "current_metadata_version"),
     "OIDC setting": ("issuer",),  # Its default is the server's address. The check has a note for that.
 }
-# Values that one product returns for a field that was never written, although it does not declare them as the default. By route.
+# Values that one product returns for a field that was never written, although it does not declare them as the default.
+# By route.
 IMPLIED: t.Mapping[str, t.Mapping[str, object]] = {
     "auth/jwt/role/{}": {"callback_mode": "client"},
     "ldap/config": {"credential_type": "password"},
@@ -156,7 +164,8 @@ OWN_MOUNTS = ("agent_registry",)
 # Objects that a product creates by itself when it starts.
 BUILT_IN: t.Mapping[str, t.Collection[str]] = {"vault": ("agent-registry/", "sys/policies/acl/default-ceiling")}
 
-# The known effects of a field that is dropped or read differently. A field that is not listed stops a move just the same.
+# The known effects of a field that is dropped or read differently. A field that is not listed stops a move just the
+# same.
 _ENDLESS_ROTATION = "It would change the password many times a second. Give the role a rotation_period instead."
 EFFECTS = {
     ("database/static-roles/{}", "rotation_schedule"): _ENDLESS_ROTATION,
@@ -171,7 +180,20 @@ NO_CONNECTION = ("dial ", "error verifying connection", "connection refused", "n
 
 # The types that are built into OpenBao 2.6.
 OPENBAO_TYPES: t.Mapping[str, t.Collection[str]] = {
-    "secret": ("system", "identity", *_kv.TYPES, "database", "kubernetes", "ldap", "openldap", "pki", "rabbitmq", "ssh", "totp", "transit"),
+    "secret": (
+        "system",
+        "identity",
+        *_kv.TYPES,
+        "database",
+        "kubernetes",
+        "ldap",
+        "openldap",
+        "pki",
+        "rabbitmq",
+        "ssh",
+        "totp",
+        "transit",
+    ),
     "auth": ("token", "approle", "cert", "jwt", "kerberos", "kubernetes", "ldap", "oidc", "radius", "userpass"),
     # OpenBao stores the other types of transit keys under different numbers than Vault.
     "transit": (
@@ -180,7 +202,17 @@ OPENBAO_TYPES: t.Mapping[str, t.Collection[str]] = {
     ),
     "database": tuple(
         f"{name}-database-plugin"
-        for name in ("cassandra", "influxdb", "mysql", "mysql-aurora", "mysql-legacy", "mysql-rds", "postgresql", "redis", "valkey")
+        for name in (
+            "cassandra",
+            "influxdb",
+            "mysql",
+            "mysql-aurora",
+            "mysql-legacy",
+            "mysql-rds",
+            "postgresql",
+            "redis",
+            "valkey",
+        )
     ),
 }
 # Words in a policy of Vault that OpenBao cannot parse.

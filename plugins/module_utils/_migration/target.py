@@ -16,7 +16,16 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader im
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Unreadable
 
 PROBE = "holdfast-probe"  # The path of a temporary mount.
-BUILT_IN_MOUNTS = ("sys/", "cubbyhole/", "identity/", "agent-registry/", "auth/token/", "holdfast/", f"{PROBE}/", f"auth/{PROBE}/")
+BUILT_IN_MOUNTS = (
+    "sys/",
+    "cubbyhole/",
+    "identity/",
+    "agent-registry/",
+    "auth/token/",
+    "holdfast/",
+    f"{PROBE}/",
+    f"auth/{PROBE}/",
+)
 BUILT_IN_POLICIES = ("root", "default", "default-ceiling", "response-wrapping")
 SNAPSHOT_POLICY = "holdfast-snapshot"
 STATIC_ROLES = {"database": "static-roles/", "ldap": "static-role/"}
@@ -24,8 +33,15 @@ STATIC_ROLES = {"database": "static-roles/", "ldap": "static-role/"}
 
 def contents(reader: Reader, without: t.Collection[str]) -> list[str]:
     """Return the mounts and policies that neither the server nor the playbooks have created for their own use."""
-    policies = [name for name in reader.keys("sys/policies/acl") if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-")]
-    return [*(path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)), *(f"policy {name}" for name in policies)]
+    policies = [
+        name
+        for name in reader.keys("sys/policies/acl")
+        if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-")
+    ]
+    return [
+        *(path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)),
+        *(f"policy {name}" for name in policies),
+    ]
 
 
 def table_entry(mount: str) -> str:

@@ -16,7 +16,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration import ta
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source
 
 _TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}")
-_FIELD = re.compile(r"identity\.(entity\.aliases\.[^.]+|entity|groups\.(?:ids|names)\.[^.]+)\.(name|metadata|custom_metadata)(?:\.(.+))?")
+_FIELD = re.compile(
+    r"identity\.(entity\.aliases\.[^.]+|entity|groups\.(?:ids|names)\.[^.]+)"
+    r"\.(name|metadata|custom_metadata)(?:\.(.+))?"
+)
 _ALIASES = "entity.aliases."
 
 
@@ -50,13 +53,20 @@ class Values:
 
     @functools.cached_property
     def _owners(self) -> dict[str, list[tuple[str, Json]]]:
-        """Return the entities, aliases and groups with a name for messages, by the part of a template that selects them."""
+        """Return the entities, aliases and groups with a name for messages, by the part of a template that selects
+        them.
+        """
         found: dict[str, list[tuple[str, Json]]] = {}
         for entity in filter(None, self._all("identity/entity/id/").values()):
-            for place, owner in (("entity", entity), *((_ALIASES + one["mount_accessor"], one) for one in entity["aliases"] or ())):
+            for place, owner in (
+                ("entity", entity),
+                *((_ALIASES + one["mount_accessor"], one) for one in entity["aliases"] or ()),
+            ):
                 found.setdefault(place, []).append((f"entity {entity['name']}", owner))
         for group in filter(None, self._all("identity/group/id/").values()):
-            found[f"groups.ids.{group['id']}"] = found[f"groups.names.{group['name']}"] = [(f"group {group['name']}", group)]
+            found[f"groups.ids.{group['id']}"] = found[f"groups.names.{group['name']}"] = [
+                (f"group {group['name']}", group)
+            ]
         return found
 
     def rejected(self, template: str) -> list[str]:
@@ -66,7 +76,8 @@ class Values:
             return []
         place, field, key = match.groups()
         values = [
-            (name, (owner.get(field) or {}).get(key) if field != "name" else owner[field]) for name, owner in self._owners.get(place, ())
+            (name, (owner.get(field) or {}).get(key) if field != "name" else owner[field])
+            for name, owner in self._owners.get(place, ())
         ]
         return [name for name, value in values if re.search(r"[/*+]", value or "")]
 
@@ -75,7 +86,15 @@ class Values:
         match, found = _FIELD.fullmatch(template), []
         for path, mount in self._mounts.items():
             if match and match.group(1, 2) == (_ALIASES + mount["accessor"], "custom_metadata"):
-                folders = ["role/"] if mount["type"] == "approle" else [one.folder for one in tables.AUTH_METHODS.get(mount["type"], ())]
+                folders = (
+                    ["role/"]
+                    if mount["type"] == "approle"
+                    else [one.folder for one in tables.AUTH_METHODS.get(mount["type"], ())]
+                )
                 for folder in filter(None, folders):
-                    found += [name for name, login in self._all(path + folder).items() if match[3] in (login.get("alias_metadata") or ())]
+                    found += [
+                        name
+                        for name, login in self._all(path + folder).items()
+                        if match[3] in (login.get("alias_metadata") or ())
+                    ]
         return found

@@ -16,7 +16,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 
 class Rule(t.NamedTuple):
-    """A rule that opens a TCP port for `source`, or for everyone. firewalld has zones, and separate running and permanent rules."""
+    """A rule that opens a TCP port for `source`, or for everyone.
+
+    firewalld has zones, and separate running and permanent rules.
+    """
 
     port: int
     source: str = ""
@@ -49,7 +52,10 @@ class Firewall(abc.ABC):
 
     @abc.abstractmethod
     def for_everyone(self, port: int, addresses: t.Iterable[str]) -> set[Rule]:
-        """Return the rules that open a port for all clients. `addresses` are those of the cluster's hosts, including this one."""
+        """Return the rules that open a port for all clients.
+
+        `addresses` are those of the cluster's hosts, including this one.
+        """
 
     @abc.abstractmethod
     def existing(self, rules: set[Rule]) -> set[Rule]:
@@ -73,11 +79,13 @@ class Firewall(abc.ABC):
         path = self._module.get_bin_path(program)
         code, out, err = 127, "", "it is not installed"
         if path:
-            code, out, err = self._module.run_command([path, *arguments], environ_update={"LC_ALL": "C", "LANGUAGE": "C"})
+            code, out, err = self._module.run_command(
+                [path, *arguments], environ_update={"LC_ALL": "C", "LANGUAGE": "C"}
+            )
         if code and check:
             reason = (err.strip() or out.strip() or f"exit status {code}").splitlines()[-1].rstrip(".")
             raise RaftError(
-                f"{shlex.join([program, *arguments])} failed: {reason}. Correct that and run again, or set holdfast_firewall=false and "
-                "manage the rules yourself"
+                f"{shlex.join([program, *arguments])} failed: {reason}. Correct that and run again, or set "
+                "holdfast_firewall=false and manage the rules yourself"
             )
         return out

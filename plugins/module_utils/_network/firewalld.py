@@ -18,7 +18,10 @@ Zones = t.Dict[str, t.List[str]]  # the lines that --list-all-zones prints for e
 
 
 class Firewalld(Firewall):
-    """The firewall of the RHEL family. All rules are rich rules, which keeps them apart from an operator's ports and services."""
+    """The firewall of the RHEL family.
+
+    All rules are rich rules, which keeps them apart from an operator's ports and services.
+    """
 
     name = "firewalld"
     program = "firewall-cmd"
@@ -35,13 +38,31 @@ class Firewalld(Firewall):
         return {Rule(port, source, zone, permanent) for permanent in (False, True)}
 
     def for_everyone(self, port: int, addresses: t.Iterable[str]) -> set[Rule]:
-        zones = {zone for address in addresses for zone in (self._source_zone(address), self._interface_zone(address)) if zone}
-        # Clients such as the controller may have their own zone. One with another target accepts everything, or is a block list.
-        clients = {zone for zone in self._running if self._values(zone, "sources") and self._values(zone, "target") == ["default"]}
-        return {Rule(port, "", zone, permanent) for zone in (zones or {self._default_zone}) | clients for permanent in (False, True)}
+        zones = {
+            zone
+            for address in addresses
+            for zone in (self._source_zone(address), self._interface_zone(address))
+            if zone
+        }
+        # Clients such as the controller may have their own zone. One with another target accepts everything, or is a
+        # block list.
+        clients = {
+            zone
+            for zone in self._running
+            if self._values(zone, "sources") and self._values(zone, "target") == ["default"]
+        }
+        return {
+            Rule(port, "", zone, permanent)
+            for zone in (zones or {self._default_zone}) | clients
+            for permanent in (False, True)
+        }
 
     def existing(self, rules: set[Rule]) -> set[Rule]:
-        return {rule for rule in rules if _rich(rule) in (self._permanent if rule.permanent else self._running).get(rule.zone, ())}
+        return {
+            rule
+            for rule in rules
+            if _rich(rule) in (self._permanent if rule.permanent else self._running).get(rule.zone, ())
+        }
 
     def add(self, rules: set[Rule]) -> None:
         self._change("add", rules)
@@ -57,7 +78,11 @@ class Firewalld(Firewall):
 
     def _change(self, verb: str, rules: set[Rule]) -> None:
         for zone, permanent in sorted({(rule.zone, rule.permanent) for rule in rules}):
-            options = [f"--{verb}-rich-rule={_rich(rule)}" for rule in sorted(rules) if (rule.zone, rule.permanent) == (zone, permanent)]
+            options = [
+                f"--{verb}-rich-rule={_rich(rule)}"
+                for rule in sorted(rules)
+                if (rule.zone, rule.permanent) == (zone, permanent)
+            ]
             self._command(permanent, f"--zone={zone}", *options)
             _progress.record(f"changed the rules of the firewalld zone {zone}")
 
@@ -82,10 +107,16 @@ class Firewalld(Firewall):
     def _networks(self) -> list[tuple[str, str]]:
         """Return each zone's sources, in the order in which firewalld tries them."""
         found = []
-        for zone in sorted(self._running, key=lambda zone: ([int(value) for value in self._values(zone, "ingress-priority")], zone)):
+        for zone in sorted(
+            self._running, key=lambda zone: ([int(value) for value in self._values(zone, "ingress-priority")], zone)
+        ):
             for source in self._values(zone, "sources"):
                 ipset = source.partition("ipset:")[2]
-                networks = self._run(self.program, f"--ipset={ipset}", "--get-entries", check=False).split() if ipset else [source]
+                networks = (
+                    self._run(self.program, f"--ipset={ipset}", "--get-entries", check=False).split()
+                    if ipset
+                    else [source]
+                )
                 found += [(zone, network) for network in networks]
         return found
 
@@ -102,7 +133,8 @@ class Firewalld(Firewall):
         interface = found.group(1) if found else ""
         for zone in self._running:
             if any(
-                name == interface or (name[-1] in "+*" and interface.startswith(name[:-1])) for name in self._values(zone, "interfaces")
+                name == interface or (name[-1] in "+*" and interface.startswith(name[:-1]))
+                for name in self._values(zone, "interfaces")
             ):
                 return zone
         return self._default_zone

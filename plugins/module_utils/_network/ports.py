@@ -82,14 +82,16 @@ def _control_address(address: str) -> str:
 
 
 def _bind(host: str, port: int) -> socket.socket:
-    if host in ("", "0.0.0.0", "::") and socket.has_dualstack_ipv6():  # OpenBao and Vault take any wildcard for both families.
+    # OpenBao and Vault take any wildcard for both families.
+    if host in ("", "0.0.0.0", "::") and socket.has_dualstack_ipv6():
         return socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True)
     return socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
 
 
 def _serve(control: socket.socket, listeners: list[socket.socket], deadline: float) -> None:
     sockets = [*listeners, control]
-    for descriptor in set(map(int, os.listdir("/proc/self/fd"))) - {one.fileno() for one in sockets}:  # SSH would wait for its pipes.
+    # SSH would wait for its pipes.
+    for descriptor in set(map(int, os.listdir("/proc/self/fd"))) - {one.fileno() for one in sockets}:
         with contextlib.suppress(OSError):
             os.close(descriptor)
     while (left := deadline - time.monotonic()) > 0:

@@ -28,7 +28,10 @@ def resolve(host: str) -> list[str]:
 
 
 def source_for(host: str) -> str:
-    """Return the address from which this machine connects to `host`, or "". For its own secondary address, that is the primary one."""
+    """Return the address from which this machine connects to `host`, or "".
+
+    For its own secondary address, that is the primary one.
+    """
     for address in resolve(host):
         try:
             with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as probe:
@@ -40,7 +43,10 @@ def source_for(host: str) -> str:
 
 
 def contains(network: str, address: str) -> bool:
-    """Return whether `network` includes `address`. Anything that is not a network, such as a MAC address, includes none."""
+    """Return whether `network` includes `address`.
+
+    Anything that is not a network, such as a MAC address, includes none.
+    """
     try:
         return ipaddress.ip_address(address) in ipaddress.ip_network(network, strict=False)
     except ValueError:

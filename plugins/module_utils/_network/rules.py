@@ -4,8 +4,8 @@
 
 """One server's firewall rules.
 
-A record on the host lists the rules that were added for the server, and no other rule is ever removed. A rule is recorded before it is
-added and forgotten after it is removed, so an interrupted run can be repeated.
+A record on the host lists the rules that were added for the server, and no other rule is ever removed. A rule is
+recorded before it is added and forgotten after it is removed, so an interrupted run can be repeated.
 """
 
 from __future__ import annotations
@@ -36,7 +36,9 @@ FIREWALLS: dict[str, type[Firewall]] = {Firewalld.name: Firewalld, Ufw.name: Ufw
 
 @dataclasses.dataclass
 class Record:
-    """The server's pairs of API and cluster port, the members' IP addresses by node ID, and the added rules by firewall."""
+    """The server's pairs of API and cluster port, the members' IP addresses by node ID, and the added rules by
+    firewall.
+    """
 
     ports: list[list[int]]
     members: dict[str, list[str]]
@@ -48,11 +50,17 @@ class Record:
         try:
             with open(path, encoding="utf-8") as stream:
                 found = json.load(stream)
-            return cls(found["ports"], found["members"], {name: [Rule(*rule) for rule in rules] for name, rules in found["rules"].items()})
+            return cls(
+                found["ports"],
+                found["members"],
+                {name: [Rule(*rule) for rule in rules] for name, rules in found["rules"].items()},
+            )
         except FileNotFoundError:
             return cls([], {}, {})
         except (ValueError, KeyError, TypeError, AttributeError):
-            raise RaftError(f"{path} is damaged. Delete it and this server's rules, and run build with holdfast_firewall=true") from None
+            raise RaftError(
+                f"{path} is damaged. Delete it and this server's rules, and run build with holdfast_firewall=true"
+            ) from None
 
     def write(self, path: str) -> None:
         if self != Record.read(path):
@@ -67,7 +75,8 @@ def record_path(options: t.Mapping[str, t.Any]) -> str:
 def inspect(module: AnsibleModule) -> dict[str, t.Any]:
     """Return the facts about a host's network for the plan. `module` is holdfast_node."""
     addresses = Addresses.of(module.params)
-    ports.stop_listener(addresses.listen)  # One from an interrupted run would look like another program on the server's port.
+    # One from an interrupted run would look like another program on the server's port.
+    ports.stop_listener(addresses.listen)
     active = [name for name, kind in FIREWALLS.items() if kind(module).active]
     return {
         "firewalls": active,
@@ -79,7 +88,10 @@ def inspect(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def reconcile(module: AnsibleModule) -> dict[str, t.Any]:
-    """Bring the rules to the state that the options of firewall_rules describe, and return its result. Raise RaftError or OSError."""
+    """Bring the rules to the state that the options of firewall_rules describe, and return its result.
+
+    Raise RaftError or OSError.
+    """
     options, path = module.params, record_path(module.params)
     state = options["state"]
     result: dict[str, t.Any] = {"added": [], "removed": [], "stale": False}
@@ -99,8 +111,14 @@ def reconcile(module: AnsibleModule) -> dict[str, t.Any]:
             firewall, ours = kind(module), set(record.rules.get(name, ()))
             if not (firewall.installed if state == "absent" else firewall.active):
                 continue
-            wanted = {rule for pair in own_ports if state != "absent" for rule in _wanted(firewall, pair, current, options["node_id"])}
-            shared = {rule for other in others for rule in other.rules.get(name, ())}  # Such a rule goes with its last server.
+            wanted = {
+                rule
+                for pair in own_ports
+                if state != "absent"
+                for rule in _wanted(firewall, pair, current, options["node_id"])
+            }
+            # Such a rule goes with its last server.
+            shared = {rule for other in others for rule in other.rules.get(name, ())}
             ours |= wanted & shared
             stale = set() if state == "present" else ours - wanted
             adding, removing = wanted - firewall.existing(wanted), firewall.existing(stale - shared)
@@ -122,7 +140,10 @@ def reconcile(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def _members(module: AnsibleModule, recorded: dict[str, list[str]]) -> dict[str, list[str]]:
-    """Return the IP addresses of the members that need rules. A member whose name cannot be resolved keeps its recorded ones."""
+    """Return the IP addresses of the members that need rules.
+
+    A member whose name cannot be resolved keeps its recorded ones.
+    """
     keep = module.params["keep"]
     found = {name: addresses for name, addresses in recorded.items() if not keep or name in keep}
     for name, hosts in module.params["members"].items():
@@ -130,7 +151,10 @@ def _members(module: AnsibleModule, recorded: dict[str, list[str]]) -> dict[str,
         for host in hosts:
             resolved = routes.resolve(host)
             if not resolved and name != module.params["node_id"]:
-                module.warn(f"{module.params['node_id']} cannot resolve {host}, so its firewall rules for that name stay as they are")
+                module.warn(
+                    f"{module.params['node_id']} cannot resolve {host}, so its firewall rules for that name stay as "
+                    "they are"
+                )
             addresses.update(resolved or recorded.get(name, ()))
         found[name] = sorted(address for address in addresses if not routes.is_loopback(address))
     return found
@@ -145,7 +169,10 @@ def _wanted(firewall: Firewall, own_ports: list[int], members: dict[str, list[st
 
 @contextlib.contextmanager
 def _lock() -> t.Iterator[None]:
-    """Let one of the host's servers change the firewall at a time. firewall-cmd would lose a concurrent permanent change."""
+    """Let one of the host's servers change the firewall at a time.
+
+    firewall-cmd would lose a concurrent permanent change.
+    """
     descriptor = os.open(os.path.dirname(RECORDS), os.O_RDONLY)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)

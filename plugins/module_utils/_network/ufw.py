@@ -20,7 +20,10 @@ COMMENT = "holdfast.raft"
 
 
 class Ufw(Firewall):
-    """The Uncomplicated Firewall. A new rule replaces one with the same port and source, so even one that denies counts as existing."""
+    """The Uncomplicated Firewall.
+
+    A new rule replaces one with the same port and source, so even one that denies counts as existing.
+    """
 
     name = "ufw"
     program = "ufw"

@@ -4,7 +4,8 @@
 
 """Checks that the controller has the cluster's existing CA and its newest certificates.
 
-A CA is identified by its key, so a CA that was renewed with the same key is the same CA. Two bundles match if they share a CA.
+A CA is identified by its key, so a CA that was renewed with the same key is the same CA. Two bundles match if they
+share a CA.
 """
 
 from __future__ import annotations
@@ -33,12 +34,13 @@ except ImportError:
 
 CONNECT_TIMEOUT_S = 5.0
 NONE, OWN, FOREIGN = "none", "own", "foreign"
-# OpenSSL's verification codes that concern the issuer. With other errors, such as expiry, the certificate may be from this CA.
+# OpenSSL's verification codes that concern the issuer. With other errors, such as expiry, the certificate may be from
+# this CA.
 ISSUER_ERROR_CODES = (2, 7, 18, 19, 20, 21)
 ADVICE = (
-    "nothing was changed. Ask the administrator who built the cluster for its PKI directory, and copy it to this controller (or set its "
-    "location with holdfast_pki_dir, holdfast_ca_cert). Only if the CA is lost, build with holdfast_pki_new_ca=true: all clients then "
-    "need the new CA"
+    "nothing was changed. Ask the administrator who built the cluster for its PKI directory, and copy it to this "
+    "controller (or set its location with holdfast_pki_dir, holdfast_ca_cert). Only if the CA is lost, build with "
+    "holdfast_pki_new_ca=true: all clients then need the new CA"
 )
 
 
@@ -72,7 +74,8 @@ class HostCertificates:
 def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
     """Raise Refused if the cluster already has a CA and the controller's CA (`own`) is missing or is a different one.
 
-    If a host's certificate files are unknown, for example because it is outside the run, the certificate at its API address is checked.
+    If a host's certificate files are unknown, for example because it is outside the run, the certificate at its API
+    address is checked.
     """
     pki_x509.require_library()
     asked = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
@@ -80,7 +83,9 @@ def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
         trusted = _read(own.cert)
         shown = dict(zip(asked, pool.map(lambda url: _classify_served_certificate(url, trusted), asked)))
     having = [
-        evidence for evidence in hosts if evidence.ca or evidence.certificate or evidence.state or shown.get(evidence.url, NONE) != NONE
+        evidence
+        for evidence in hosts
+        if evidence.ca or evidence.certificate or evidence.state or shown.get(evidence.url, NONE) != NONE
     ]
     missing = _missing(own)
     if having and missing:
@@ -93,14 +98,16 @@ def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
         if not reason and shown.get(evidence.url) == FOREIGN:
             reason = f"shows a certificate that the CA in {own.cert} has not issued"
         if reason:
-            raise Refused(f"{evidence.host} {reason}; it would get a certificate that its clients do not trust; {ADVICE}")
+            raise Refused(
+                f"{evidence.host} {reason}; it would get a certificate that its clients do not trust; {ADVICE}"
+            )
 
 
 def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Collection[str], new_keys: bool) -> None:
     """Raise Refused if the run would replace a host's certificate with an older one, whose key may have leaked.
 
-    `remade` lists the hosts whose certificates the run reissues first. They get new keys if `new_keys` is set, and otherwise keep the
-    keys that this controller has.
+    `remade` lists the hosts whose certificates the run reissues first. They get new keys if `new_keys` is set, and
+    otherwise keep the keys that this controller has.
     """
     pki_x509.require_library()
     trusted, older = _authorities(_read(ca_cert)), []
@@ -117,47 +124,60 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
             older.append(evidence)
     if older:
         raise Refused(
-            f"{', '.join(evidence.host for evidence in older)}: the host's certificate is newer than {older[0].own}, which would replace "
-            "it and could bring back a key that was retired after a leak; nothing was changed. Copy the PKI directory from the "
-            "controller that issued the newer certificates. If it is lost, the playbook rotate_certificates with holdfast_force=true "
-            "gives all servers new keys. To install older certificates from your own CA (holdfast_pki=false), set holdfast_force=true"
+            f"{', '.join(evidence.host for evidence in older)}: the host's certificate is newer than {older[0].own}, "
+            "which would replace it and could bring back a key that was retired after a leak; nothing was changed. "
+            "Copy the PKI directory from the controller that issued the newer certificates. If it is lost, the "
+            "playbook rotate_certificates with holdfast_force=true gives all servers new keys. To install older "
+            "certificates from your own CA (holdfast_pki=false), set holdfast_force=true"
         )
 
 
 def check_there(hosts: t.Sequence[HostCertificates]) -> None:
     """Raise Refused if this controller lacks a certificate or key that the run has to copy to a host."""
-    missing = [path for evidence in hosts if evidence.own for path in (evidence.own, evidence.key) if path and not os.path.isfile(path)]
+    missing = [
+        path
+        for evidence in hosts
+        if evidence.own
+        for path in (evidence.own, evidence.key)
+        if path and not os.path.isfile(path)
+    ]
     if missing:
         raise Refused(
-            f"{', '.join(missing)}: not on this controller, but required by the servers; nothing was changed. Copy the whole PKI "
-            "directory from the controller that built the cluster (or set its location with holdfast_pki_dir, holdfast_tls_cert, "
-            "holdfast_tls_key)"
+            f"{', '.join(missing)}: not on this controller, but required by the servers; nothing was changed. Copy the "
+            "whole PKI directory from the controller that built the cluster (or set its location with "
+            "holdfast_pki_dir, holdfast_tls_cert, holdfast_tls_key)"
         )
 
 
 def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> None:
-    """Raise Refused unless every server presents a certificate from the first CA in `ca_cert`, if that file has several CAs.
+    """Raise Refused unless every server presents a certificate from the first CA in `ca_cert`, if that file has several
+    CAs.
 
-    Only the first CA remains after a rotation, so any other server would become unreachable. Each of `servers` has `host` and `url`.
+    Only the first CA remains after a rotation, so any other server would become unreachable. Each of `servers` has
+    `host` and `url`.
     """
     trusted = pki_certificate.certificates_in(_read(ca_cert).encode())
     if len(trusted) < 2:
         return
     pem = pki_certificate.pem_of(trusted[:1]).decode()
-    asked = [(str(server["host"]), str(server["url"])) for server in servers if str(server.get("url") or "").startswith("https://")]
+    asked = [
+        (str(server["host"]), str(server["url"]))
+        for server in servers
+        if str(server.get("url") or "").startswith("https://")
+    ]
     with ThreadPoolExecutor(max_workers=16) as pool:
         shown = list(zip(asked, pool.map(lambda server: _classify_served_certificate(server[1], pem), asked)))
     old = [host for (host, _url), found in shown if found == FOREIGN]
     silent = [f"{host} ({url})" for (host, url), found in shown if found == NONE]
     if old:
         raise Refused(
-            f"{', '.join(old)}: still using a certificate of the old CA, and would become unreachable without that CA. Run "
-            "holdfast_rotate=ca_switch again, for all servers"
+            f"{', '.join(old)}: still using a certificate of the old CA, and would become unreachable without that CA. "
+            "Run holdfast_rotate=ca_switch again, for all servers"
         )
     if silent:
         raise Refused(
-            f"{', '.join(silent)}: no response, so it is not known whether the old CA is still needed there. Start the server, or remove "
-            "the host from the inventory, and run again"
+            f"{', '.join(silent)}: no response, so it is not known whether the old CA is still needed there. Start the "
+            "server, or remove the host from the inventory, and run again"
         )
 
 
@@ -169,7 +189,9 @@ def _missing(own: ControllerCa) -> str:
 
 
 def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
-    """Return an error message if the host's CA or certificate does not match the CA on the Ansible controller, or ""."""
+    """Return an error message if the host's CA or certificate does not match the CA on the Ansible controller, or
+    "".
+    """
     authorities = _authorities(_read(own.cert))
     trusted = {_fingerprint(authority): authority for authority in authorities}
     if own.key:  # the run signs with the key, whatever the certificate file says
@@ -193,7 +215,9 @@ def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
 
 
 def _classify_served_certificate(url: str, trusted: str) -> str:
-    """Classify the certificate at `url`: NONE without a TLS listener, FOREIGN if no CA in `trusted` (PEM) issued it, or else OWN."""
+    """Classify the certificate at `url`: NONE without a TLS listener, FOREIGN if no CA in `trusted` (PEM) issued it, or
+    else OWN.
+    """
     parts = urlsplit(url)
     if parts.scheme != "https" or not parts.hostname:
         return NONE
@@ -205,7 +229,9 @@ def _classify_served_certificate(url: str, trusted: str) -> str:
     except (ValueError, ssl.SSLError):  # `trusted` has no certificates
         context.verify_mode = ssl.CERT_NONE
     try:
-        with socket.create_connection((parts.hostname, parts.port or 443), timeout=CONNECT_TIMEOUT_S) as plain, context.wrap_socket(plain):
+        with socket.create_connection(
+            (parts.hostname, parts.port or 443), timeout=CONNECT_TIMEOUT_S
+        ) as plain, context.wrap_socket(plain):
             return OWN
     except ssl.SSLCertVerificationError as exc:
         return FOREIGN if exc.verify_code in ISSUER_ERROR_CODES else OWN

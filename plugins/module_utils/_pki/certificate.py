@@ -44,8 +44,8 @@ KEY_MODE = "mode of the key"
 class CertificateSpec:
     """The desired properties of a certificate. Raises RaftError for invalid values.
 
-    `usage` is `ca`, `server` or `client`. `names` are `DNS:...` and `IP:...` entries. They identify the subject, so a long `common_name`
-    is simply truncated.
+    `usage` is `ca`, `server` or `client`. `names` are `DNS:...` and `IP:...` entries. They identify the subject, so a
+    long `common_name` is simply truncated.
     """
 
     usage: str
@@ -76,7 +76,8 @@ class CertificatePaths:
 class Finding:
     """The result of comparing an existing certificate with the desired one.
 
-    `shown` has its fields, for a diff, and `reasons` lists its problems. Every problem but KEY_MODE needs a new certificate.
+    `shown` has its fields, for a diff, and `reasons` lists its problems. Every problem but KEY_MODE needs a new
+    certificate.
     """
 
     shown: dict[str, t.Any]
@@ -130,7 +131,10 @@ def inspect(place: CertificatePaths, wanted: CertificateSpec, now: datetime.date
 
 
 def require_usable_ca(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> None:
-    """Raise RaftError if the CA exists but cannot sign now. It is never replaced automatically, because clients trust it."""
+    """Raise RaftError if the CA exists but cannot sign now.
+
+    It is never replaced automatically, because clients trust it.
+    """
     path, key_path = (place.cert, place.key) if wanted.usage == "ca" else (place.ca_cert, place.ca_key)
     ca = load_certificate(path)
     if ca is None:
@@ -142,8 +146,12 @@ def require_usable_ca(place: CertificatePaths, wanted: CertificateSpec, now: dat
     if key is None or _public(key.public_key()) != _public(ca.public_key()):
         fault = "is missing" if key is None else "does not belong to it"
         if wanted.usage == "ca" and os.path.exists(f"{os.path.splitext(path)[0]}-next.pem"):
-            raise RaftError(f"the CA rotation in {path} was interrupted; run holdfast_rotate=ca_switch again to finish it")
-        raise RaftError(f"the key {key_path} of the CA {path} {fault}; bring the right key back from a backup, or {way_out}")
+            raise RaftError(
+                f"the CA rotation in {path} was interrupted; run holdfast_rotate=ca_switch again to finish it"
+            )
+        raise RaftError(
+            f"the key {key_path} of the CA {path} {fault}; bring the right key back from a backup, or {way_out}"
+        )
 
 
 def outside(certificate: x509.Certificate, now: datetime.datetime) -> str:
@@ -156,7 +164,8 @@ def outside(certificate: x509.Certificate, now: datetime.datetime) -> str:
 
 
 def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) -> list[str]:
-    """Return the problems with a server's certificate (optionally followed by its chain), its key and its CA, all in PEM.
+    """Return the problems with a server's certificate (optionally followed by its chain), its key and its CA, all in
+    PEM.
 
     As in Go clients, every certificate in `ca` is a trust anchor. An empty `ca` is not checked.
     """
@@ -172,7 +181,10 @@ def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) ->
         public = _public(serialization.load_pem_private_key(key, password=None).public_key())
         if public != _public(chain[0].public_key()):
             if any(public == _public(other.public_key()) for other in chain):
-                return [f"its file begins with the certificate of {_called(chain[0].subject)}, and the server's own must come first"]
+                return [
+                    f"its file begins with the certificate of {_called(chain[0].subject)}, and the server's own must "
+                    "come first"
+                ]
             found.append("the key does not belong to the certificate")
     except (ValueError, TypeError, UnsupportedAlgorithm):
         found.append(f"the key {form(key)}")
@@ -188,13 +200,22 @@ OPENSSH = "has the form of OpenSSH, which no server reads: openssl genpkey makes
 # Patterns that recognise a file in the wrong format, each with its message. FILE stands for the file's name.
 FORMS = (
     (r"\A\s*\Z", "is missing"),
-    (r"\A\x30.{1,5}\x02\x01\x03", "is PKCS#12: openssl pkcs12 -in FILE -nodes -out NEW writes both certificate and key to one file"),
-    (r"\A\x30.{1,5}\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07", "is PKCS#7: openssl pkcs7 -inform DER -print_certs -in FILE -out NEW"),
+    (
+        r"\A\x30.{1,5}\x02\x01\x03",
+        "is PKCS#12: openssl pkcs12 -in FILE -nodes -out NEW writes both certificate and key to one file",
+    ),
+    (
+        r"\A\x30.{1,5}\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07",
+        "is PKCS#7: openssl pkcs7 -inform DER -print_certs -in FILE -out NEW",
+    ),
     (r"\A\x30.{1,5}\x02\x01[\x00\x01]", "is DER: openssl pkey -inform DER -in FILE -out NEW"),
     (r"\A\x30[\x80-\x84]", "is DER: openssl x509 -inform DER -in FILE -out NEW"),
     (r"^-----BEGIN (?:PKCS7|CMS)-", "is PKCS#7: openssl pkcs7 -print_certs -in FILE -out NEW"),
     (r"^-----BEGIN (?:NEW )?CERTIFICATE REQUEST-", "is only a certificate request, which a CA has to sign"),
-    (r"^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED", "has a passphrase, and no server can ask for it: openssl pkey -in FILE -out NEW"),
+    (
+        r"^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED",
+        "has a passphrase, and no server can ask for it: openssl pkey -in FILE -out NEW",
+    ),
     (r"^-----BEGIN OPENSSH PRIVATE KEY-", OPENSSH),
     (r"^(?!\xef\xbb\xbf-)[^-\n]+-----BEGIN ", SHIFTED),
 )
@@ -211,7 +232,9 @@ def _called(name: x509.Name) -> str:
 
 
 def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], now: datetime.datetime) -> list[str]:
-    """Return the reason why `chain` does not lead to a trust anchor through currently valid certificates, or [] if it does."""
+    """Return the reason why `chain` does not lead to a trust anchor through currently valid certificates, or [] if it
+    does.
+    """
     current = chain[0]
     for _step in chain:
         if current in anchors:
@@ -230,8 +253,8 @@ def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], n
     if current.issuer in [ca.subject for ca in anchors]:
         return ["the certificate was signed by another CA of the same name"]
     return [
-        f"the certificate was not signed by the CA, but by {_called(current.issuer)}: if that is an intermediate CA, its certificate must "
-        "follow the server's own in the same file"
+        f"the certificate was not signed by the CA, but by {_called(current.issuer)}: if that is an intermediate CA, "
+        "its certificate must follow the server's own in the same file"
     ]
 
 
@@ -281,8 +304,8 @@ def keep(
 ) -> tuple[list[str], dict[str, t.Any], dict[str, t.Any]]:
     """Create or renew a certificate unless it already matches `wanted`. Raises RaftError.
 
-    Returns the reasons for the change, and the certificate's description before and after it. A key that others can read only has its
-    mode fixed. With `new_key`, a reissued certificate also gets a new key.
+    Returns the reasons for the change, and the certificate's description before and after it. A key that others can
+    read only has its mode fixed. With `new_key`, a reissued certificate also gets a new key.
     """
     if wanted.renew_before_days >= wanted.valid_days:
         raise RaftError("renew_before_days must be less than valid_days, or every run would make a new certificate")
@@ -296,7 +319,12 @@ def keep(
         issue(place, wanted, now, new_key)
         return list(found.reasons), found.shown, inspect(place, wanted, now).shown
     not_after = _text(now + datetime.timedelta(days=wanted.valid_days))
-    after = {"common_name": wanted.common_name, "names": list(wanted.names), "usage": wanted.usage, "not_after": not_after}
+    after = {
+        "common_name": wanted.common_name,
+        "names": list(wanted.names),
+        "usage": wanted.usage,
+        "not_after": not_after,
+    }
     return list(found.reasons), found.shown, after
 
 
@@ -319,14 +347,21 @@ def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
     try:
         key = serialization.load_pem_private_key(content, password=None)
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        raise KeyStoreError(f"{path} contains no unencrypted PEM key; move it away and a new key will be generated") from None
+        raise KeyStoreError(
+            f"{path} contains no unencrypted PEM key; move it away and a new key will be generated"
+        ) from None
     if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise KeyStoreError(f"{path} contains a key that is not an elliptic-curve key; move it away and a new key will be generated")
+        raise KeyStoreError(
+            f"{path} contains a key that is not an elliptic-curve key; move it away and a new key will be generated"
+        )
     return key
 
 
 def load_certificate(path: str) -> x509.Certificate | None:
-    """Load a certificate, or return None if the file is missing or invalid. Unlike a key, a certificate can be reissued."""
+    """Load a certificate, or return None if the file is missing or invalid.
+
+    Unlike a key, a certificate can be reissued.
+    """
     content = _content(path)
     try:
         return x509.load_pem_x509_certificate(content) if content else None
@@ -334,7 +369,9 @@ def load_certificate(path: str) -> x509.Certificate | None:
         return None
 
 
-def _certificate(wanted: CertificateSpec, key: t.Any, ca_key: t.Any, ca_name: x509.Name, now: datetime.datetime) -> x509.Certificate:
+def _certificate(
+    wanted: CertificateSpec, key: t.Any, ca_key: t.Any, ca_name: x509.Name, now: datetime.datetime
+) -> x509.Certificate:
     ca = wanted.usage == "ca"
     builder = (
         x509.CertificateBuilder()
@@ -353,7 +390,9 @@ def _certificate(wanted: CertificateSpec, key: t.Any, ca_key: t.Any, ca_name: x5
         purpose = ExtendedKeyUsageOID.SERVER_AUTH if wanted.usage == "server" else ExtendedKeyUsageOID.CLIENT_AUTH
         builder = builder.add_extension(x509.ExtendedKeyUsage([purpose]), critical=False)
     if wanted.names:
-        builder = builder.add_extension(x509.SubjectAlternativeName([_general(n) for n in wanted.names]), critical=False)
+        builder = builder.add_extension(
+            x509.SubjectAlternativeName([_general(n) for n in wanted.names]), critical=False
+        )
     return builder.sign(ca_key, hashes.SHA256())
 
 
@@ -404,7 +443,9 @@ def _public(key: t.Any) -> bytes:
 
 
 def _pem_of(key: ec.EllipticCurvePrivateKey) -> bytes:
-    return key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    return key.private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    )
 
 
 def _exposed(key: str) -> bool:
@@ -416,7 +457,9 @@ def _hide(key: str) -> None:
     try:
         os.chmod(key, 0o600)
     except OSError as exc:
-        raise KeyStoreError(f"others may read or change the key {key}, and its mode cannot be changed: {exc.strerror}") from exc
+        raise KeyStoreError(
+            f"others may read or change the key {key}, and its mode cannot be changed: {exc.strerror}"
+        ) from exc
 
 
 def _content(path: str) -> bytes | None:

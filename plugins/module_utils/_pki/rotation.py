@@ -4,7 +4,8 @@
 
 """CA rotation without interrupting clients. Both CAs are trusted from the first stage until the last.
 
-All certificates in ca.pem are trusted. The first is the signing CA, and ca.key is its key. Each stage can be interrupted and run again.
+All certificates in ca.pem are trusted. The first is the signing CA, and ca.key is its key. Each stage can be
+interrupted and run again.
 """
 
 from __future__ import annotations
@@ -22,7 +23,10 @@ BEGIN, SWITCH, FINISH = "begin", "switch", "finish"
 
 
 class Rotation:
-    """The three stages that replace the API's CA. `directory` holds the files of both the current CA and the next one."""
+    """The three stages that replace the API's CA.
+
+    `directory` holds the files of both the current CA and the next one.
+    """
 
     def __init__(self, directory: str, wanted: certificate.CertificateSpec, check_mode: bool) -> None:
         self._wanted = wanted
@@ -32,7 +36,9 @@ class Rotation:
         )
 
     def take(self, stage: str, now: datetime.datetime) -> list[str]:
-        """Run one stage of the CA rotation (`begin`, `switch` or `finish`), and describe its changes. Return [] if it is already done.
+        """Run one stage of the CA rotation (`begin`, `switch` or `finish`), and describe its changes.
+
+        Return [] if it is already done.
 
         Raises RaftError if an earlier stage has not run.
         """
@@ -57,7 +63,8 @@ class Rotation:
                 return []  # the new CA is already signing
             found.append("a next CA")
             place = certificate.CertificatePaths(self._next, self._next_key, "", self._key)
-            # A key without a certificate is left over from an interrupted switch. It is the current CA's key, so do not reuse it.
+            # A key without a certificate is left over from an interrupted switch. It is the current CA's key, so do not
+            # reuse it.
             self._do(lambda: certificate.issue(place, self._wanted, now, new_key=True))
             if self._check_mode:
                 return [*found, "the next CA is trusted"]
@@ -72,7 +79,8 @@ class Rotation:
             if len(trusted) > 1:
                 return []
             raise RaftError(
-                "there is no next CA to switch to: make it first, with holdfast_rotate=ca_begin, and give ca.pem to all clients"
+                "there is no next CA to switch to: make it first, with holdfast_rotate=ca_begin, and give ca.pem to "
+                "all clients"
             )
         following = self._read(self._next)[0]
         if following not in trusted:
@@ -84,11 +92,14 @@ class Rotation:
         return ["the next CA signs from now on"]
 
     def _take_over(self, following: t.Any, trusted: list[t.Any]) -> None:
-        """Make the new CA `following` the one that signs certificates, by putting it first in ca.pem and its key into ca.key.
+        """Make the new CA `following` the one that signs certificates, by putting it first in ca.pem and its key into
+        ca.key.
 
         Its own files are deleted last, so that an interrupted switch can be repeated.
         """
-        write_credential(self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644)
+        write_credential(
+            self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644
+        )
         _secret_files.copy(self._next_key, self._key)
         os.unlink(self._next)
         os.unlink(self._next_key)

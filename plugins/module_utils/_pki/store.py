@@ -49,11 +49,13 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
     for server in params["servers"]:
         if not server.get("host") or not server.get("names"):
             raise RaftError(
-                "each entry of the option servers needs host (the certificate's file name) and names (the subject alternative names)"
+                "each entry of the option servers needs host (the certificate's file name) and names (the subject "
+                "alternative names)"
             )
         if RESERVED.fullmatch(str(server["host"])):
             raise RaftError(
-                f"a host cannot be called {server['host']}, because that file name is reserved for the CA or a client, or is invalid"
+                f"a host cannot be called {server['host']}, because that file name is reserved for the CA or a client, "
+                "or is invalid"
             )
         found.append((str(server["host"]), wanted("server", str(server["host"]), server["names"])))
     found += [(f"client-{name}", wanted("client", name)) for name in params["clients"]]
@@ -65,10 +67,11 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
 
 
 def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
-    """Create and renew the CA and the certificates for `params`, the options of holdfast_pki, and return the module's result.
+    """Create and renew the CA and the certificates for `params`, the options of holdfast_pki, and return the module's
+    result.
 
-    Raises RaftError on failure, and also if new files would be lost with the container of an AWX job. The next job could not sign
-    anything without the CA's key.
+    Raises RaftError on failure, and also if new files would be lost with the container of an AWX job. The next job
+    could not sign anything without the CA's key.
     """
     x509.require_library()
     if not params["allow_ephemeral"] and _ephemeral.fault(params["path"]):
@@ -128,7 +131,10 @@ def _check_passwords(directory: str, names: t.Iterable[str]) -> None:
 
 
 def _outdated(
-    place: pki_certificate.CertificatePaths, wanted: pki_certificate.CertificateSpec, days: int | None, now: datetime.datetime
+    place: pki_certificate.CertificatePaths,
+    wanted: pki_certificate.CertificateSpec,
+    days: int | None,
+    now: datetime.datetime,
 ) -> str:
     """Return why a valid certificate should be reissued anyway, or "" if it need not be or `days` is None.
 
@@ -154,4 +160,7 @@ def due(options: dict[str, t.Any]) -> dict[str, list[str]]:
         raise RaftError(f"pki: {'; '.join(checked.error_messages)}")
     issued: dict[str, list[str]] = keep(checked.validated_parameters, check_mode=True)["issued"]
     only_mode = [pki_certificate.KEY_MODE]
-    return {f"{os.path.splitext(name)[0]}.key" if reasons == only_mode else name: reasons for name, reasons in issued.items()}
+    return {
+        f"{os.path.splitext(name)[0]}.key" if reasons == only_mode else name: reasons
+        for name, reasons in issued.items()
+    }

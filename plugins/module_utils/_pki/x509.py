@@ -30,13 +30,17 @@ except ImportError:
 
 
 def require_library() -> None:
-    """Raise MissingLibrary if cryptography is missing, or RaftError if it is too old. Call this before writing anything."""
+    """Raise MissingLibrary if cryptography is missing, or RaftError if it is too old.
+
+    Call this before writing anything.
+    """
     if IMPORT_ERROR:
         raise MissingLibrary("cryptography", IMPORT_ERROR)
     if _numbers(cryptography.__version__) < _numbers(OLDEST):
         raise RaftError(
-            f"the Python library cryptography is too old ({cryptography.__version__} in {cryptography.__path__[0]}); nothing was changed. "
-            f"Install {OLDEST} or later for the Python that runs this: pip install 'cryptography>={OLDEST}'"
+            f"the Python library cryptography is too old ({cryptography.__version__} in {cryptography.__path__[0]}); "
+            f"nothing was changed. Install {OLDEST} or later for the Python that runs this: pip install "
+            f"'cryptography>={OLDEST}'"
         )
 
 
@@ -77,7 +81,9 @@ def common_name(certificate: x509.Certificate) -> str:
 
 
 def _moment(certificate: x509.Certificate | x509.CertificateRevocationList, name: str) -> datetime.datetime:
-    found = getattr(certificate, f"{name}_utc", None) or getattr(certificate, name).replace(tzinfo=datetime.timezone.utc)
+    found = getattr(certificate, f"{name}_utc", None) or getattr(certificate, name).replace(
+        tzinfo=datetime.timezone.utc
+    )
     return t.cast(datetime.datetime, found)
 
 
@@ -89,7 +95,9 @@ def issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
             return True
         return certificate.issuer == issuer.subject and _verified(certificate, issuer.public_key())
     except UnsupportedAlgorithm as exc:
-        raise RaftError(f"cryptography {cryptography.__version__} cannot check a certificate ({exc}); install 42 or later") from exc
+        raise RaftError(
+            f"cryptography {cryptography.__version__} cannot check a certificate ({exc}); install 42 or later"
+        ) from exc
     except (InvalidSignature, ValueError, TypeError):
         return False
 

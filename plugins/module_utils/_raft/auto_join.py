@@ -4,8 +4,8 @@
 
 """Parsing of discovery expressions in go-discover syntax, such as `provider=aws tag_key=...`.
 
-Only the server knows a provider's keys, because anyone can add providers. Secret keys are therefore recognised by their names here, since
-their values must be masked before the server is contacted.
+Only the server knows a provider's keys, because anyone can add providers. Secret keys are therefore recognised by their
+names here, since their values must be masked before the server is contacted.
 """
 
 from __future__ import annotations
@@ -15,12 +15,16 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-# A token is an equals sign, a quoted string or a bare word. Only spaces separate tokens, and a quote is special only at the start.
+# A token is an equals sign, a quoted string or a bare word. Only spaces separate tokens, and a quote is special only at
+# the start.
 _TOKEN = re.compile(r' *(?:(=)|("(?:[^"\\]|\\.)*")|([^ ="][^ =]*))', re.DOTALL)
 _ESCAPE = re.compile(r"\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.))", re.DOTALL)
 _LETTERS = {"n": "\n", "t": "\t", "r": "\r", "a": "\a", "b": "\b", "f": "\f", "v": "\v"}
 _SECRET = re.compile(r"secret|token|passw|passphrase|credential|api_?key|access_?key|private_?key", re.IGNORECASE)
-_QUOTES = "put a value with a space, an equals sign, a quote or a backslash in double quotes, and escape its quotes and backslashes"
+_QUOTES = (
+    "put a value with a space, an equals sign, a quote or a backslash in double quotes, and escape its quotes and "
+    "backslashes"
+)
 _SHORTEST = 4  # minimum length of a word to mask in a malformed expression; shorter ones are too common
 
 
@@ -38,19 +42,27 @@ def is_secret(key: str) -> bool:
 
 
 def settings_of(text: str) -> dict[str, str]:
-    """Return the settings of an expression, including `provider`. Raises RaftError, whose message never contains a value."""
+    """Return the settings of an expression, including `provider`.
+
+    Raises RaftError, whose message never contains a value.
+    """
     found: dict[str, str] = {}
     for setting in _parsed(text):
         if setting.key in found:
             raise RaftError(f"auto_join has the key {setting.key} twice")
         found[setting.key] = setting.value
     if not found.get("provider"):
-        raise RaftError("auto_join names no provider: it begins with provider=NAME, such as provider=dns host=cluster.example")
+        raise RaftError(
+            "auto_join names no provider: it begins with provider=NAME, such as provider=dns host=cluster.example"
+        )
     return found
 
 
 def secrets_in(text: t.Any) -> set[str]:
-    """Return the strings in an expression that must be masked. For a malformed expression, return everything that might be secret."""
+    """Return the strings in an expression that must be masked.
+
+    For a malformed expression, return everything that might be secret.
+    """
     if not isinstance(text, str):
         return set()
     try:
@@ -73,7 +85,9 @@ def _parsed(text: str) -> list[Setting]:
         if equals is None or not equals[1]:
             raise RaftError(f"{before} has a word without an equals sign after it; {_QUOTES}")
         name = _plain(key)
-        value, rest = _word(rest[equals.end() :], f"the key {name} of auto_join has no value that can be read; {_QUOTES}")
+        value, rest = _word(
+            rest[equals.end() :], f"the key {name} of auto_join has no value that can be read; {_QUOTES}"
+        )
         found.append(Setting(name, _plain(value), value))
         if rest[:1] not in ("", " "):
             raise RaftError(f"the value of {name} in auto_join is followed by unexpected text; {_QUOTES}")
@@ -81,7 +95,10 @@ def _parsed(text: str) -> list[Setting]:
 
 
 def _word(text: str, problem: str) -> tuple[str, str]:
-    """Split `text` into its first word, as written, and the rest. Raises `RaftError(problem)` if it does not start with a word."""
+    """Split `text` into its first word, as written, and the rest.
+
+    Raises `RaftError(problem)` if it does not start with a word.
+    """
     token = _TOKEN.match(text)
     if token is None or token[1]:
         raise RaftError(problem)

@@ -12,13 +12,31 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, check_address
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import LEARNER, VOTER, ClusterView, Node, Server, role_of
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import (
+    LEARNER,
+    VOTER,
+    ClusterView,
+    Node,
+    Server,
+    role_of,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, Sealed, TimedOut, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    RaftError,
+    Refused,
+    Sealed,
+    TimedOut,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import settings_of
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.join_status import JoinStatus, read_join_status
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import HEALTH_TIMEOUT_S, informed_view, reconcile
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import (
+    HEALTH_TIMEOUT_S,
+    informed_view,
+    reconcile,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import needed, unseal
@@ -28,12 +46,20 @@ NO_LEADER = "unable to fetch leadership entry"
 NO_ACTIVE = "active cluster node not found"
 NO_CHALLENGE = "failed to get raft challenge"  # OpenBao's and Vault's only error for a leader that they cannot talk to
 ALL_LOST = (
-    "Start and unseal the servers that formed the cluster. If the Raft directories of all of them are lost, stop every server, run "
-    "UPDATE openbao_kv_store_fence SET cluster_id = '' in the database (with a custom holdfast_postgresql_table, use its name plus "
-    "_fence), and run the playbook build"
+    "Start and unseal the servers that formed the cluster. If the Raft directories of all of them are lost, stop every "
+    "server, run UPDATE openbao_kv_store_fence SET cluster_id = '' in the database (with a custom "
+    "holdfast_postgresql_table, use its name plus _fence), and run the playbook build"
 )
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
-FIELDS = ("leader_api_addr", "auto_join", "auto_join_scheme", "auto_join_port", "leader_tls_servername", "retry", "non_voter")
+FIELDS = (
+    "leader_api_addr",
+    "auto_join",
+    "auto_join_scheme",
+    "auto_join_port",
+    "leader_tls_servername",
+    "retry",
+    "non_voter",
+)
 
 
 def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
@@ -50,7 +76,9 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     for name in PEM:
         label = "PRIVATE KEY-----" if name.endswith("key") else "-----BEGIN CERTIFICATE-----"
         if name in body and label not in body[name]:
-            raise RaftError(f"{name} is not PEM: it contains no {'private key' if name.endswith('key') else 'certificate'}")
+            raise RaftError(
+                f"{name} is not PEM: it contains no {'private key' if name.endswith('key') else 'certificate'}"
+            )
     for name, options in (("node_id", params), ("leader_tls_servername", body)):
         if name in options and (not options[name].strip() or len(options[name].split()) > 1):
             raise RaftError(f"{name} must be one word")
@@ -69,9 +97,10 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
 def taken(node_id: str, url: str) -> str:
     """Return the error message for a joining server that has no data, but has the node ID of an existing voter."""
     return (
-        f"{node_id} is a voter of this cluster already, but {url} is empty: give it another node_id, or, if it lost its disk, remove "
-        f"the old member first: with playbooks, ansible-playbook holdfast.raft.shrink -e holdfast_remove={node_id} "
-        "-e holdfast_wipe=false (the host's name), then holdfast.raft.build; with modules, raft_peer with state=absent, or replace"
+        f"{node_id} is a voter of this cluster already, but {url} is empty: give it another node_id, or, if it lost "
+        "its disk, remove the old member first: with playbooks, ansible-playbook holdfast.raft.shrink -e "
+        f"holdfast_remove={node_id} -e holdfast_wipe=false (the host's name), then holdfast.raft.build; with modules, "
+        "raft_peer with state=absent, or replace"
     )
 
 
@@ -103,7 +132,9 @@ class Join:
 
         Raises Refused if the server must not or cannot join.
         """
-        self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: True, f"{self.joiner.url} to respond", (Unreachable,))
+        self.node = self.waiter.until(
+            lambda: read_node(self.joiner), lambda node: True, f"{self.joiner.url} to respond", (Unreachable,)
+        )
         self.view = self._read_view()
         self._check_may_join()
         if not self.node.initialized and "auto_join" in self.request and "leader_api_addr" in self.request:
@@ -155,12 +186,15 @@ class Join:
         if self.background:
             self.node = read_node(self.joiner)
             return
-        self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: not node.outside, f"{self.joiner.url} to begin the join")
+        self.node = self.waiter.until(
+            lambda: read_node(self.joiner), lambda node: not node.outside, f"{self.joiner.url} to begin the join"
+        )
 
     def _send_request(self) -> None:
         """Send the join request to the joining server.
 
-        With `ha_storage`, the request has no leader address, and is retried until the leader has registered in the shared storage.
+        With `ha_storage`, the request has no leader address, and is retried until the leader has registered in the
+        shared storage.
         """
         if not self.node.shared:
             self.joiner.put(f"{RAFT}/join", self.request)
@@ -184,7 +218,10 @@ class Join:
             raise TimedOut(f"{exc}. {ALL_LOST}", **exc.details) from exc
 
     def _unseal_before_join(self) -> None:
-        """Unseal a server with `ha_storage`, which must happen before it joins. Raises Refused if the keys are missing."""
+        """Unseal a server with `ha_storage`, which must happen before it joins.
+
+        Raises Refused if the keys are missing.
+        """
         if not self.node.initialized:
             # It may have started before the storage was initialised. A join request makes it check again.
             reason = ""
@@ -202,7 +239,8 @@ class Join:
             return
         if not self.shares and self.node.seal_type == "shamir":
             raise Refused(
-                f"{self.joiner.url} has ha_storage, so it must be unsealed before it joins: give the unseal keys, or unseal it first"
+                f"{self.joiner.url} has ha_storage, so it must be unsealed before it joins: give the unseal keys, or "
+                "unseal it first"
             )
         self.node = unseal(self.joiner, self.shares, self.waiter)
         self._check_may_join()
@@ -210,16 +248,20 @@ class Join:
     def _check_may_join(self) -> None:
         """Raise Refused if the server must not join.
 
-        A member that has just started reports no cluster until the leader contacts it, so it is first given a short time.
+        A member that has just started reports no cluster until the leader contacts it, so it is first given a short
+        time.
         """
         if self.node.initialized and self.node.outside and self._member():
             patience = Waiter(min(HEALTH_TIMEOUT_S, self.waiter.left()))
             with contextlib.suppress(TimedOut):
-                self.node = patience.until(lambda: read_node(self.joiner), lambda node: not node.outside, "word from the leader")
+                self.node = patience.until(
+                    lambda: read_node(self.joiner), lambda node: not node.outside, "word from the leader"
+                )
         self._refuse()
 
     def finish(self, wait: bool) -> dict[str, t.Any]:
-        """Complete a join: unseal the joining server, wait until it is a member with its wanted role, and return its state.
+        """Complete a join: unseal the joining server, wait until it is a member with its wanted role, and return its
+        state.
 
         Unsealing is skipped without the keys that it needs, and waiting for membership is skipped without a token.
         """
@@ -233,7 +275,9 @@ class Join:
             self.node = unseal(self.joiner, self.shares, self.waiter, wait) if opens else read_node(self.joiner)
         if self.cluster and wait and not self.node.sealed:
             seen = self.view if self._member() else self._wait_until_listed()
-            self.view = reconcile(self.cluster, {self.node_id: self.role}, self.waiter, wait=self.wait_for == "role", seen=seen).after
+            self.view = reconcile(
+                self.cluster, {self.node_id: self.role}, self.waiter, wait=self.wait_for == "role", seen=seen
+            ).after
         elif self.view is None:
             self.view = self._read_view()
         return self._state(joining=False) if self.background else self._state()
@@ -247,10 +291,16 @@ class Join:
         return f"{status}; {self._log()}" if status and status.pending else self._log()
 
     def explained(self, exc: TimedOut) -> RaftError:
-        """Return a copy of the timeout error `exc` that also says why the server's background join attempts have failed."""
+        """Return a copy of the timeout error `exc` that also says why the server's background join attempts have
+        failed.
+        """
         status = self.status()
         details = {"join_status": status.as_result()} if status else {}
-        told = f"{self._unreachable_leader_advice()}; {self._log()}" if status is None and self.node.outside else self.told(status)
+        told = (
+            f"{self._unreachable_leader_advice()}; {self._log()}"
+            if status is None and self.node.outside
+            else self.told(status)
+        )
         return TimedOut(f"{exc}; {told}", **{**exc.details, **details})
 
     def _unreachable_leader_advice(self) -> str:
@@ -290,14 +340,18 @@ class Join:
             return self.waiter.until(listed, bool, f"{self.node_id} to be a member")
         except TimedOut as exc:
             if not seen and self.cluster:
-                raise Unreachable(f"no leader reached to confirm the join: {', '.join(self.cluster.urls)}: {self.unseen}") from exc
+                raise Unreachable(
+                    f"no leader reached to confirm the join: {', '.join(self.cluster.urls)}: {self.unseen}"
+                ) from exc
             raise Refused(
-                f"{exc}; check in the inventory that {self.joiner.url} is the address of {self.node_id} alone. If the server there has "
-                f"data of another cluster that is no longer needed, {MOVE}"
+                f"{exc}; check in the inventory that {self.joiner.url} is the address of {self.node_id} alone. If the "
+                f"server there has data of another cluster that is no longer needed, {MOVE}"
             ) from exc
 
     def _read_view(self) -> ClusterView | None:
-        """Read the membership, or return None if there is no token or no leader, for example because all servers are sealed."""
+        """Read the membership, or return None if there is no token or no leader, for example because all servers are
+        sealed.
+        """
         if self.cluster is None:
             return None
         try:
@@ -317,34 +371,39 @@ class Join:
         return {"initialized": self.node.initialized, "sealed": self.node.sealed, "role": role, **more}
 
     def _refuse_both(self) -> None:
-        """Raise Refused if the joining server is OpenBao or Vault, which cannot take both a leader address and `auto_join`.
+        """Raise Refused if the joining server is OpenBao or Vault, which cannot take both a leader address and
+        `auto_join`.
 
         They would return 500 and only log the reason.
         """
         if self.status() is None:
             raise Refused(
-                f"{self.joiner.url} is not a holdfast server, and OpenBao and Vault refuse leader_api_addr together with auto_join: "
-                "give one of them; nothing was changed"
+                f"{self.joiner.url} is not a holdfast server, and OpenBao and Vault refuse leader_api_addr together "
+                "with auto_join: give one of them; nothing was changed"
             )
 
     def _refuse(self) -> None:
         member, node = self._member(), self.node
         if node.removed:
             raise Refused(
-                f"{node.url} was removed from its cluster and still holds its old data. If a playbook removed it, finish the removal "
-                f"with the playbook shrink and -e holdfast_remove={self.node_id}; otherwise {MOVE}"
+                f"{node.url} was removed from its cluster and still holds its old data. If a playbook removed it, "
+                f"finish the removal with the playbook shrink and -e holdfast_remove={self.node_id}; otherwise {MOVE}"
             )
         if node.initialized and not node.sealed and self.view and member is None and not self._shares_storage():
             raise Refused(self._unlisted_server_message())
         if member and member.voter and node.outside and not self.replace:
             raise Refused(taken(self.node_id, node.url))
         if member and member.healthy and node.outside and member.api_address.rstrip("/") not in ("", node.url):
-            raise Refused(f"{self.node_id} is in use by the server at {member.api_address}; give {node.url} another node_id")
+            raise Refused(
+                f"{self.node_id} is in use by the server at {member.api_address}; give {node.url} another node_id"
+            )
         if node.initialized and node.sealed and node.seal_type == "shamir" and self.shares:
             needed(node, self.shares)
 
     def _shares_storage(self) -> bool:
-        """Return whether the server uses the leader's storage and is in no Raft cluster yet, in which case it may join."""
+        """Return whether the server uses the leader's storage and is in no Raft cluster yet, in which case it may
+        join.
+        """
         return self.node.shared and self.node.outside and self.node.cluster_id == self._leader().cluster_id
 
     def _unlisted_server_message(self) -> str:
@@ -358,12 +417,13 @@ class Join:
         own = not (node.leader_address and leader.leader_address) or node.leader_address == leader.leader_address
         if at or (own and node.cluster_id and node.cluster_id == leader.cluster_id):
             return (
-                f"{node.url} belongs to {at or 'a server'} of this cluster, which has no member {self.node_id}: give each host its own "
-                f"address and its own, unchanged node_id. If that server was removed from the cluster, {MOVE}"
+                f"{node.url} belongs to {at or 'a server'} of this cluster, which has no member {self.node_id}: give "
+                "each host its own address and its own, unchanged node_id. If that server was removed from the "
+                f"cluster, {MOVE}"
             )
         return (
-            f"{node.url} is a server of another cluster (cluster_id {node.cluster_id or 'unknown'}), and would lose that data by joining: "
-            f"check the address in the inventory. If that cluster is no longer needed, {MOVE}"
+            f"{node.url} is a server of another cluster (cluster_id {node.cluster_id or 'unknown'}), and would lose "
+            f"that data by joining: check the address in the inventory. If that cluster is no longer needed, {MOVE}"
         )
 
     def _leader(self) -> Node:

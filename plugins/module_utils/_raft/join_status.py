@@ -25,8 +25,8 @@ CLASSES = {
 class JoinStatus:
     """The progress of a background join.
 
-    `attempts` counts the failures after the time `since` (RFC 3339). `candidates` has the address (host:port) and error class of each
-    server that the last attempt tried.
+    `attempts` counts the failures after the time `since` (RFC 3339). `candidates` has the address (host:port) and error
+    class of each server that the last attempt tried.
     """
 
     pending: bool
@@ -46,7 +46,9 @@ class JoinStatus:
         for address, kind in self.candidates:
             kinds.setdefault(kind, []).append(address)
         found = [f"{', '.join(addresses)}: {CLASSES.get(kind, kind)}" for kind, addresses in kinds.items()]
-        attempts = f"{self.attempts} attempt{'' if self.attempts == 1 else 's'} failed since {self.since or 'its start'}"
+        attempts = (
+            f"{self.attempts} attempt{'' if self.attempts == 1 else 's'} failed since {self.since or 'its start'}"
+        )
         return "; ".join([attempts, *found])
 
 
@@ -58,5 +60,7 @@ def read_join_status(client: Client) -> JoinStatus | None:
         return None
     if "pending" not in body:
         return None
-    candidates = tuple((str(entry.get("address", "")), str(entry.get("class", ""))) for entry in body.get("candidates") or [])
+    candidates = tuple(
+        (str(entry.get("address", "")), str(entry.get("class", ""))) for entry in body.get("candidates") or []
+    )
     return JoinStatus(bool(body["pending"]), str(body.get("since") or ""), int(body.get("attempts") or 0), candidates)

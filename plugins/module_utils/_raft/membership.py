@@ -13,7 +13,12 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import POLL_INTERVAL_S, RAFT, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    POLL_INTERVAL_S,
+    RAFT,
+    Cluster,
+    read_nodes,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
@@ -38,15 +43,23 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.replication im
 
 # OpenBao's errors for a member that already has the requested role.
 ALREADY = {"demote": "already a non-voter", "promote": "is not a non-voter"}
-CALLS = {"transfer": "sys/step-down", "remove": f"{RAFT}/remove-peer", "promote": f"{RAFT}/promote", "demote": f"{RAFT}/demote"}
+CALLS = {
+    "transfer": "sys/step-down",
+    "remove": f"{RAFT}/remove-peer",
+    "promote": f"{RAFT}/promote",
+    "demote": f"{RAFT}/demote",
+}
 NOT_YET = (Unreachable, Sealed)
 HEALTH_TIMEOUT_S = 15.0
-AUTOPILOT_LAG_S = 10.0  # seconds after an election in which OpenBao's and Vault's autopilot may still call healthy voters unhealthy
+# seconds after an election in which OpenBao's and Vault's autopilot may still call healthy voters unhealthy
+AUTOPILOT_LAG_S = 10.0
 
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """The membership before and after a change (predicted, in check mode), the steps taken, and the server's warnings."""
+    """The membership before and after a change (predicted, in check mode), the steps taken, and the server's
+    warnings.
+    """
 
     before: ClusterView
     after: ClusterView
@@ -125,9 +138,11 @@ def hand_over(
     wait: bool = True,
     view: ClusterView | None = None,
 ) -> tuple[str, str]:
-    """Transfer the cluster's leadership to a server that is not in `node_ids`, and return the IDs of the old and the new leader.
+    """Transfer the cluster's leadership to a server that is not in `node_ids`, and return the IDs of the old and the
+    new leader.
 
-    The new leader is "" if a transfer is only predicted or not waited for. Raises Refused if no other healthy voter can take over.
+    The new leader is "" if a transfer is only predicted or not waited for. Raises Refused if no other healthy voter can
+    take over.
     """
     view = view or informed_view(cluster, waiter)
     strangers = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
@@ -156,7 +171,8 @@ def hand_over(
 
 
 def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
-    """Wait briefly until autopilot reports as many healthy members as there are reachable, unsealed servers, and return the membership.
+    """Wait briefly until autopilot reports as many healthy members as there are reachable, unsealed servers, and return
+    the membership.
 
     Just after an election, autopilot knows only the leader. `view` is the membership that was read last.
     """
@@ -173,7 +189,8 @@ def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> 
 
 
 def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
-    """Write a test entry to the Raft log, and return the membership `view` with the voters that do not receive it marked unhealthy.
+    """Write a test entry to the Raft log, and return the membership `view` with the voters that do not receive it
+    marked unhealthy.
 
     If the write fails, return `view` unchanged.
     """
@@ -189,7 +206,8 @@ def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
 
 
 def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterView:
-    """Poll the membership with `read` until it shows the health of all voters, or shows that the token may not read their health.
+    """Poll the membership with `read` until it shows the health of all voters, or shows that the token may not read
+    their health.
 
     On timeout, return the last membership that was read.
     """
@@ -208,11 +226,14 @@ def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterVi
         return seen[-1]
 
 
-def _choose(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool) -> tuple[ClusterView, Step | None]:
-    """Return the current membership and the next safe step towards the membership `wanted`, or None as the step if it is reached.
+def _choose(
+    cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool
+) -> tuple[ClusterView, Step | None]:
+    """Return the current membership and the next safe step towards the membership `wanted`, or None as the step if it
+    is reached.
 
-    The step is first planned from `view`, the membership that was read last. An election can briefly make a safe step look unsafe, so the
-    membership is read again until the deadline.
+    The step is first planned from `view`, the membership that was read last. An election can briefly make a safe step
+    look unsafe, so the membership is read again until the deadline.
     """
     try:
         return view, next_step(view, wanted, force)
@@ -240,7 +261,9 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
             cluster.forget()
             answer = leader.put(CALLS[step.action], {})
         else:
-            answer = leader.put(CALLS[step.action], {"server_id": step.node_id, **(removal if step.action == "remove" else {})})
+            answer = leader.put(
+                CALLS[step.action], {"server_id": step.node_id, **(removal if step.action == "remove" else {})}
+            )
     except OutcomeUnknown:
         cluster.forget()
         _progress.record(f"{step} (requested, but not confirmed)")
@@ -251,7 +274,9 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
         if exc.status != 404:
             raise
         raise Refused(
-            f"{leader.url} does not support {step.action} as a change of membership: {exc}", status=exc.status, url=exc.url
+            f"{leader.url} does not support {step.action} as a change of membership: {exc}",
+            status=exc.status,
+            url=exc.url,
         ) from exc
     _progress.record(str(step))
     return [str(warning) for warning in answer.body.get("warnings") or []]
@@ -260,8 +285,8 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
 def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
     """Wait until the cluster's membership shows the effect of `step`, and return that membership. Raises TimedOut.
 
-    The error has extra advice for a leader that accepts a step-down but stays the leader. This happens to an OpenBao or Vault server that
-    was unsealed twice while it joined.
+    The error has extra advice for a leader that accepts a step-down but stays the leader. This happens to an OpenBao or
+    Vault server that was unsealed twice while it joined.
     """
     leaders: list[str] = []
 
@@ -271,7 +296,9 @@ def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
         return view
 
     try:
-        return waiter.until(read, lambda now: _effective(now, step), f"the effect of {step}", NOT_YET, lambda now: str(now.summary()))
+        return waiter.until(
+            read, lambda now: _effective(now, step), f"the effect of {step}", NOT_YET, lambda now: str(now.summary())
+        )
     except TimedOut as exc:
         if step.action == "transfer" and step.node_id in leaders:
             raise TimedOut(

@@ -6,15 +6,16 @@
 
 These invariants hold in any order of events, and wherever a run is interrupted:
 
-- One member changes at a time, and the next step depends only on the current view. Running again after an interruption therefore finishes
-  the same plan.
-- After every step, the healthy voters form a quorum of the remaining voters (unless forced), and at least one voter remains.
+- One member changes at a time, and the next step depends only on the current view. Running again after an interruption
+  therefore finishes the same plan.
+- After every step, the healthy voters form a quorum of the remaining voters (unless forced), and at least one voter
+  remains.
 - The whole plan is checked before its first step, so a plan that cannot finish never starts.
-- A restart is treated like a removal: the other voters must form a quorum that is known to be healthy and unsealed. Unknown health counts
-  as unhealthy.
+- A restart is treated like a removal: the other voters must form a quorum that is known to be healthy and unsealed.
+  Unknown health counts as unhealthy.
 
-Dead servers are removed first, because they only reduce the failure tolerance. Next, learners become voters. Live servers are removed
-last: non-voters, then voters, then the leader after a leadership transfer.
+Dead servers are removed first, because they only reduce the failure tolerance. Next, learners become voters. Live
+servers are removed last: non-voters, then voters, then the leader after a leadership transfer.
 """
 
 from __future__ import annotations
@@ -44,8 +45,8 @@ class Step:
 def plan(view: ClusterView, wanted: Wanted, force: bool = False) -> list[Step]:
     """Return the steps that safely change the current membership `view` into `wanted`.
 
-    `wanted` maps node IDs to `voter`, `non_voter` or `absent`. Other members stay as they are. Raises Refused if a step would be unsafe
-    or a wanted server is not a member.
+    `wanted` maps node IDs to `voter`, `non_voter` or `absent`. Other members stay as they are. Raises Refused if a step
+    would be unsafe or a wanted server is not a member.
     """
     steps: list[Step] = []
     while True:
@@ -107,8 +108,8 @@ def check_restart(
         if alone and serving.get(node_id) is None:
             return  # it is unreachable, and no other server depends on it
         raise Refused(
-            f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others keep a quorum without "
-            f"it{f' ({unknown})' if unknown else ''}"
+            f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others keep a "
+            f"quorum without it{f' ({unknown})' if unknown else ''}"
         )
     server = view.get(node_id)
     if server is None:
@@ -123,8 +124,8 @@ def check_restart(
     needed = view.majority if len(view.voters) > 2 else len(others)
     if len(others) - len(unable) < needed:
         raise Refused(
-            f"{node_id} is not restarted: {len(others) - len(unable)} of the {len(others)} other voters would be left, and {needed} are "
-            f"needed ({', '.join(unable)}){f'; {view.silence}' if view.unknown else ''}"
+            f"{node_id} is not restarted: {len(others) - len(unable)} of the {len(others)} other voters would be left, "
+            f"and {needed} are needed ({', '.join(unable)}){f'; {view.silence}' if view.unknown else ''}"
         )
     if len(view.voters) > 2 and server.healthy and (view.failure_tolerance or 0) < 1:
         raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1")
@@ -134,11 +135,16 @@ def stranger(view: ClusterView, node_ids: t.Sequence[str]) -> str:
     """Return the error message for `node_ids` that are not members. Acting on an unknown server is never safe."""
     members = ", ".join(f"{server.node_id} ({server.api_address or server.address})" for server in view.servers)
     verb = "is no member" if len(node_ids) == 1 else "are no members"
-    return f"{', '.join(node_ids)} {verb} of this cluster, which has {members}; name servers by their node_id (holdfast_node_id)"
+    return (
+        f"{', '.join(node_ids)} {verb} of this cluster, which has {members}; name servers by their node_id "
+        "(holdfast_node_id)"
+    )
 
 
 def inability(server: Server, serving: t.Mapping[str, bool | None]) -> str:
-    """Return why this voter could not help keep a quorum while another server restarts, such as "does not respond", or "" if it could."""
+    """Return why this voter could not help keep a quorum while another server restarts, such as "does not respond", or
+    "" if it could.
+    """
     if serving.get(server.node_id) is None:
         return "does not respond"
     if not serving[server.node_id]:
@@ -173,7 +179,8 @@ def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
 def _would_vote(server: Server) -> bool:
     """Return whether the server is a voter or may be promoted to one.
 
-    A server that autopilot does not list yet counts too, because OpenBao forgets that such a server joined as a non-voter.
+    A server that autopilot does not list yet counts too, because OpenBao forgets that such a server joined as a
+    non-voter.
     """
     return server.voter or server.permanent_non_voter is False or server.unseen
 
@@ -189,32 +196,43 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         check_transfer(view, step.node_id, wanted)
         return
     if step.action == "promote" and server is not None and server.healthy is False and not force:
-        raise Refused(f"{step.node_id} is not healthy, so it is not promoted: as a voter it would only raise the quorum size")
+        raise Refused(
+            f"{step.node_id} is not healthy, so it is not promoted: as a voter it would only raise the quorum size"
+        )
     if step.action not in ("remove", "demote") or server is None or not server.voter:
         return
     rest = after(view, step, wanted)
     reason = f" ({view.behind})" if view.behind else ""
     if not rest.voters:
-        raise Refused(f"{step.node_id} is the last voter; a cluster without voters is lost, so it is never {step.action}d")
+        raise Refused(
+            f"{step.node_id} is the last voter; a cluster without voters is lost, so it is never {step.action}d"
+        )
     if force:
         return
-    if not (view.has_quorum and rest.has_quorum) and _assume_healthy(view).has_quorum and _assume_healthy(rest).has_quorum:
+    if (
+        not (view.has_quorum and rest.has_quorum)
+        and _assume_healthy(view).has_quorum
+        and _assume_healthy(rest).has_quorum
+    ):
         raise _unknown_health_error(view)
     if not view.has_quorum:
         raise Refused(
-            f"only {_healthy(view)} of {len(view.voters)} voters are known to be healthy{reason}, which is not a quorum: no change of "
-            "membership can be committed; bring servers back first, or recover the quorum"
+            f"only {_healthy(view)} of {len(view.voters)} voters are known to be healthy{reason}, which is not a "
+            "quorum: no change of membership can be committed; bring servers back first, or recover the quorum"
         )
     if not rest.has_quorum:
         raise Refused(
-            f"after {step.action} of {step.node_id} only {_healthy(rest)} of {len(rest.voters)} voters would be known to be "
-            f"healthy{reason}, which is not a quorum; bring servers back or remove the dead ones first, or use force"
+            f"after {step.action} of {step.node_id} only {_healthy(rest)} of {len(rest.voters)} voters would be known "
+            f"to be healthy{reason}, which is not a quorum; bring servers back or remove the dead ones first, or use "
+            "force"
         )
 
 
 def _assume_healthy(view: ClusterView) -> ClusterView:
     """Return the view with every server of unknown health assumed to be healthy."""
-    return dataclasses.replace(view, servers=tuple(dataclasses.replace(s, healthy=s.healthy is not False) for s in view.servers))
+    return dataclasses.replace(
+        view, servers=tuple(dataclasses.replace(s, healthy=s.healthy is not False) for s in view.servers)
+    )
 
 
 def _unknown_health_error(view: ClusterView) -> Refused:
@@ -224,7 +242,8 @@ def _unknown_health_error(view: ClusterView) -> Refused:
     """
     unknown = ", ".join(view.unknown)
     return Refused(
-        f"no further change of the membership is known to be safe, since {unknown} cannot be known to be healthy: {view.silence}"
+        f"no further change of the membership is known to be safe, since {unknown} cannot be known to be healthy: "
+        f"{view.silence}"
     )
 
 

@@ -4,8 +4,8 @@
 
 """Selection of the members that an inventory wants to remove. This module does no I/O.
 
-A host's name often differs from its node ID, so hosts are matched to members by address first and by node ID second. If an unmatched host
-might be a member under another name and address, nothing is removed.
+A host's name often differs from its node ID, so hosts are matched to members by address first and by node ID second. If
+an unmatched host might be a member under another name and address, nothing is removed.
 """
 
 from __future__ import annotations
@@ -45,7 +45,9 @@ class RemovalPlan:
     answering: tuple[str, ...] = ()
 
 
-def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[Host], going: t.Sequence[Host], only: bool) -> RemovalPlan:
+def leaving(
+    view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[Host], going: t.Sequence[Host], only: bool
+) -> RemovalPlan:
     """Work out which cluster members to remove, if the inventory hosts in `going` leave and those in `wanted` stay.
 
     Unless `only` is set, members that match no host are removed too. `nodes` maps each URL to its state.
@@ -61,25 +63,32 @@ def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[H
     problem = f"{both[0]} of the inventory are the same member" if both else ""
     if not problem and unnamed:
         alive = all(server.healthy for server in view.servers if server.node_id in unnamed)
-        ours = {nodes[host.url].cluster_id for host in [*wanted, *going] if host.host in called and host.url in nodes} - {""}
+        ours = {
+            nodes[host.url].cluster_id for host in [*wanted, *going] if host.host in called and host.url in nodes
+        } - {""}
         doubtful = [
             host.host
             for host in (going if only else [*wanted, *going])
             if host.host not in called and not _outside(nodes.get(host.url), ours, alive)
         ]
         if doubtful:
-            problem = f"it is not known whether {', '.join(doubtful)} of the inventory is one of the members {', '.join(unnamed)}"
+            problem = (
+                f"it is not known whether {', '.join(doubtful)} of the inventory is one of the members "
+                f"{', '.join(unnamed)}"
+            )
     stay = tuple(node_id for node_id in members if node_id not in leave)
     gone = [nodes.get(server.api_address) for server in view.servers if server.node_id in leave]
-    answering = tuple(node.url for node in gone if node and node.product and not node.sealed and not KINDS[node.product].leaves_sealed)
+    answering = tuple(
+        node.url for node in gone if node and node.product and not node.sealed and not KINDS[node.product].leaves_sealed
+    )
     return RemovalPlan(tuple(leave), stay, tuple(unnamed), called, problem, answering)
 
 
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:
     """Return whether the server `node` is known not to be a member of the cluster.
 
-    `clusters` holds the cluster IDs that known members report. A server that refuses connections counts as no member only with `alive`,
-    which means that every member it could be is healthy.
+    `clusters` holds the cluster IDs that known members report. A server that refuses connections counts as no member
+    only with `alive`, which means that every member it could be is healthy.
     """
     if node is None:
         return False

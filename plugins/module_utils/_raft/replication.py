@@ -4,9 +4,9 @@
 
 """A check that every voter receives the Raft log.
 
-OpenBao's and Vault's autopilot calls a server healthy if it can reach the leader, even if the leader cannot reach it. Such a server
-responds to requests, but cannot help form a quorum when another one restarts or leaves. This check writes a log entry and asks each
-server for its applied index.
+OpenBao's and Vault's autopilot calls a server healthy if it can reach the leader, even if the leader cannot reach it.
+Such a server responds to requests, but cannot help form a quorum when another one restarts or leaves. This check writes
+a log entry and asks each server for its applied index.
 """
 
 from __future__ import annotations
@@ -33,14 +33,19 @@ def proven(
 ) -> ClusterView:
     """Test that every voter receives the Raft log, and return the membership `view` with the result.
 
-    Reachable voters that fail the test are marked `behind` and unhealthy. The test writes a log entry that changes nothing. Without
-    `write`, the latest existing entry is used. That also happens, with a warning, if the token may not write. `urls` overrides the
-    members' API addresses, by node ID. `timeout` shortens the wait, in seconds. Raises Unreachable or ApiError if the write fails.
+    Reachable voters that fail the test are marked `behind` and unhealthy. The test writes a log entry that changes
+    nothing. Without `write`, the latest existing entry is used. That also happens, with a warning, if the token may not
+    write. `urls` overrides the members' API addresses, by node ID. `timeout` shortens the wait, in seconds. Raises
+    Unreachable or ApiError if the write fails.
     """
     leader = cluster.leader(confirm=False)
     if write:
         _write(leader)
-    addresses = {server.node_id: (urls or {}).get(server.node_id) or server.api_address for server in view.voters if not server.leader}
+    addresses = {
+        server.node_id: (urls or {}).get(server.node_id) or server.api_address
+        for server in view.voters
+        if not server.leader
+    }
     clients = {node_id: Client(url, cluster.settings.reading(url)) for node_id, url in addresses.items() if url}
     newest = 0  # the highest applied index after the write, which the leader has applied
 
@@ -62,13 +67,16 @@ def proven(
 
 
 def _write(leader: Client) -> None:
-    """Write a log entry that changes nothing, by deleting a key that does not exist. This works even if the storage is full."""
+    """Write a log entry that changes nothing, by deleting a key that does not exist.
+
+    This works even if the storage is full.
+    """
     try:
         leader.delete(ENTRY)
     except Forbidden:
         warn(
-            f"the token may not write to {ENTRY}, so the check that every server receives the log uses the last existing entry. Run the "
-            "playbook policies to update holdfast-members, or give the token the policy default"
+            f"the token may not write to {ENTRY}, so the check that every server receives the log uses the last "
+            "existing entry. Run the playbook policies to update holdfast-members, or give the token the policy default"
         )
 
 

@@ -44,8 +44,8 @@ class ClusterObservation:
     def way_back(self, node_id: str) -> bool:
         """Return whether the server `node_id` could return to its current version if an upgrade of it failed.
 
-        OpenBao and Vault cannot once the leader runs another version. If the server is the leader, any other member may take over, so all
-        of their versions count.
+        OpenBao and Vault cannot once the leader runs another version. If the server is the leader, any other member may
+        take over, so all of their versions count.
         """
         leader = self.view.leader.node_id if self.view and self.view.leader else ""
         leading = [other for other in self.versions if other != leader] if leader == node_id else [leader]
@@ -58,8 +58,8 @@ def observe(
 ) -> ClusterObservation:
     """Read the membership and each member's seal status. Raises Forbidden if the token may not read the membership.
 
-    - `urls`: the inventory's API addresses by node ID, which may differ from the cluster's own IDs. Other members are contacted at the
-      address that the leader reports.
+    - `urls`: the inventory's API addresses by node ID, which may differ from the cluster's own IDs. Other members are
+      contacted at the address that the leader reports.
     - `waiter`: limits the request timeouts.
     - `prove`: mark voters that do not receive the log as unhealthy. With `write`, a new entry is written to test this.
     """
@@ -81,7 +81,11 @@ def observe(
         except (Unreachable, ApiError) as exc:
             view, unknown = None, f"no entry can be written to the log: {exc}"
     asked = dict(zip(known, nodes))
-    versions = {node_id: node.version for node_id, node in asked.items() if node.reachable and node.product not in ("", HOLDFAST.name)}
+    versions = {
+        node_id: node.version
+        for node_id, node in asked.items()
+        if node.reachable and node.product not in ("", HOLDFAST.name)
+    }
     return ClusterObservation(view, {node_id: unsealed(node) for node_id, node in asked.items()}, unknown, versions)
 
 
@@ -92,7 +96,10 @@ def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:
 
 
 def _same_address(configured: str, replicated: str) -> bool:
-    """Return whether a configured cluster_addr matches a member's HOST:PORT. An address without a port matches any port."""
+    """Return whether a configured cluster_addr matches a member's HOST:PORT.
+
+    An address without a port matches any port.
+    """
     wanted = hostport(configured).lower()
     return wanted in (replicated.lower(), replicated.lower().rpartition(":")[0])
 
@@ -121,7 +128,8 @@ def wait_until_dispensable(
 
 
 def _check_last(observed: ClusterObservation, node_id: str) -> None:
-    """Raise Refused if `node_id` is the leader, its restart could make a newer version the leader, and another voter is unhealthy.
+    """Raise Refused if `node_id` is the leader, its restart could make a newer version the leader, and another voter is
+    unhealthy.
 
     That voter can be rolled back to the old version only until a newer one has led.
     """
@@ -142,7 +150,13 @@ def _check_last(observed: ClusterObservation, node_id: str) -> None:
 
 
 def wait_until_back(
-    cluster: Cluster, urls: t.Mapping[str, str], node_id: str, cluster_addr: str, sealed: bool, waiter: Waiter, write: bool = True
+    cluster: Cluster,
+    urls: t.Mapping[str, str],
+    node_id: str,
+    cluster_addr: str,
+    sealed: bool,
+    waiter: Waiter,
+    write: bool = True,
 ) -> ClusterObservation:
     """Wait until `node_id` is unsealed, healthy and replicated at its configured address. Raises Refused on timeout.
 

@@ -18,7 +18,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import
 
 LOG, STATE = "raft/raft.db", "vault.db"
 PAGE = struct.Struct("<QHHI")  # page number, type, number of elements, number of overflow pages
-META = struct.Struct("<IIIIQQQQQQ")  # magic, version, page size, flags, root page, sequence, free list, page count, transaction, checksum
+# magic, version, page size, flags, root page, sequence, free list, page count, transaction, checksum
+META = struct.Struct("<IIIIQQQQQQ")
 BRANCH_ELEMENT = struct.Struct("<IIQ")  # offset, key size, child page
 LEAF_ELEMENT = struct.Struct("<IIII")  # flags, offset, key size, value size
 BUCKET = struct.Struct("<QQ")  # root page, or 0 if the bucket's only page follows; sequence
@@ -43,7 +44,10 @@ class Database:
             raise ValueError("its end is missing")
 
     def _meta(self, offset: int) -> tuple[int, int, int, int] | None:
-        """Read the meta page at `offset`, if it is valid. A file has two, and the one with the later transaction counts."""
+        """Read the meta page at `offset`, if it is valid.
+
+        A file has two, and the one with the later transaction counts.
+        """
         data = os.pread(self._file, META.size, offset + PAGE.size).ljust(META.size, b"\0")
         magic, version, page_size, _flags, root, _sequence, _free, count, transaction, checksum = META.unpack(data)
         valid = (magic, version, checksum) == (MAGIC, VERSION, _fnv(data[:-8])) and offset in (0, page_size)
@@ -73,7 +77,9 @@ class Database:
                 yield from self._items(self._page(BRANCH_ELEMENT.unpack_from(page, element)[2]), depth + 1)
             else:
                 _flags, offset, key_size, value_size = LEAF_ELEMENT.unpack_from(page, element)
-                yield t.cast("tuple[bytes, bytes]", struct.unpack_from(f"{key_size}s{value_size}s", page, element + offset))
+                yield t.cast(
+                    "tuple[bytes, bytes]", struct.unpack_from(f"{key_size}s{value_size}s", page, element + offset)
+                )
 
 
 def _fnv(data: bytes) -> int:
@@ -102,7 +108,8 @@ def _from_file(path: str, parse: t.Callable[[Database], T]) -> T:
         raise Unreadable(f"{path} cannot be read: {exc.strerror}") from None
     except (*MALFORMED, struct.error) as exc:
         raise Unreadable(
-            f"{path} is damaged: {exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
+            f"{path} is damaged: "
+            f"{exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
         ) from None
 
 
@@ -111,7 +118,9 @@ def _state(database: Database) -> tuple[Position, tuple[Peer, ...]]:
     values = dict(database.bucket(b"config"))
     position = dict(fields(values.get(b"latest_indexes", b"")))
     servers = [dict(fields(server)) for number, server in fields(values.get(b"latest_config", b"")) if number == 2]
-    members = tuple(Peer(server[2].decode(), server.get(3, b"").decode(), voter=not server.get(1)) for server in servers)
+    members = tuple(
+        Peer(server[2].decode(), server.get(3, b"").decode(), voter=not server.get(1)) for server in servers
+    )
     return Position(int(position.get(1, 0)), int(position.get(2, 0))), members
 
 
@@ -126,7 +135,9 @@ def _log(database: Database, applied: int) -> tuple[Position, tuple[Peer, ...]]:
         last = last or Position(int(entry[b"Term"]), index)
         if entry[b"Type"] == CONFIGURATION_ENTRY and index >= applied:
             servers = unpack(entry[b"Data"])[b"Servers"]
-            return last, tuple(Peer(server[b"ID"].decode(), server[b"Address"].decode(), not server[b"Suffrage"]) for server in servers)
+            return last, tuple(
+                Peer(server[b"ID"].decode(), server[b"Address"].decode(), not server[b"Suffrage"]) for server in servers
+            )
         if index <= applied:
             break
     return last or Position(0, 0), ()

@@ -4,9 +4,9 @@
 
 """A server's data directory during a quorum recovery.
 
-Old data goes into a folder `before-recovery-TIME` inside the directory, because the directory may be a mount point. That folder has a
-suffix until it is complete, so every operation can be interrupted and repeated. The survivor's folder also holds the record of the
-recovery, from which a later run learns that it must continue.
+Old data goes into a folder `before-recovery-TIME` inside the directory, because the directory may be a mount point.
+That folder has a suffix until it is complete, so every operation can be interrupted and repeated. The survivor's folder
+also holds the record of the recovery, from which a later run learns that it must continue.
 """
 
 from __future__ import annotations
@@ -26,9 +26,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import remove
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery import bolt, wal
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Position, RaftLog, Unreadable, Unsupported
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import (
+    Position,
+    RaftLog,
+    Unreadable,
+    Unsupported,
+)
 
-# Other files stay in place: the directory of an unmanaged server may also hold its certificates, and `node-id` keeps its name.
+# Other files stay in place: the directory of an unmanaged server may also hold its certificates, and `node-id` keeps
+# its name.
 DATA = ("raft", bolt.STATE, "identity")
 FOLDER = "before-recovery-"
 COPYING, MOVING = ".copying", ".moving"
@@ -40,7 +46,9 @@ ATTEMPTS = 3  # A running server may replace a page or a segment while it is bei
 
 
 class Record(t.TypedDict):
-    """The record of a recovery: the survivor's term and index before it, and the old members that took no part in it."""
+    """The record of a recovery: the survivor's term and index before it, and the old members that took no part in
+    it.
+    """
 
     position: list[int]
     absent: list[str]
@@ -48,7 +56,10 @@ class Record(t.TypedDict):
 
 
 def read_log(path: str) -> RaftLog | None:
-    """Read the log in a data directory or in a copy of it. Return None if it belongs to no cluster. Raise Unreadable."""
+    """Read the log in a data directory or in a copy of it.
+
+    Return None if it belongs to no cluster. Raise Unreadable.
+    """
     if os.path.exists(f"{path}/{VAULT_WAL}") and not os.path.exists(f"{path}/{bolt.LOG}"):
         raise Unsupported(f"{path} has a log in the format of Vault's setting raft_wal, which is not supported")
     if wal.segments(path):
@@ -86,18 +97,27 @@ class DataDirectory:
         for name in self._entries():
             path = f"{self.path}/{name}"
             for file in (
-                [f"{folder}/{file}" for folder, _folders, files in os.walk(path) for file in files] if os.path.isdir(path) else [path]
+                [f"{folder}/{file}" for folder, _folders, files in os.walk(path) for file in files]
+                if os.path.isdir(path)
+                else [path]
             ):
                 with contextlib.suppress(FileNotFoundError):  # The server may be running.
                     total += os.path.getsize(file)
         return total
 
     def free(self) -> int:
-        """Return the bytes that a copy of the data may take here. An interrupted copy will be deleted first, so it counts as free."""
+        """Return the bytes that a copy of the data may take here.
+
+        An interrupted copy will be deleted first, so it counts as free.
+        """
         path = self.path
         while not os.path.exists(path):
             path = os.path.dirname(path)
-        return shutil.disk_usage(path).free + sum(DataDirectory(folder).size() for folder in self._folders(COPYING)) - SPARE_BYTES
+        return (
+            shutil.disk_usage(path).free
+            + sum(DataDirectory(folder).size() for folder in self._folders(COPYING))
+            - SPARE_BYTES
+        )
 
     def current_copy(self) -> str:
         """Return the newest folder if it has the same log as the directory, or else ""."""
@@ -111,7 +131,10 @@ class DataDirectory:
     def keep_copy(self) -> str:
         """Copy the data into a new folder, and return its path. Raise RaftError if there is too little space."""
         if (missing := self.size() - self.free()) > 0:
-            raise RaftError(f"{self.path} needs {missing // 2**20 + 1} MiB more free space for a copy of its data. Free it, and run again")
+            raise RaftError(
+                f"{self.path} needs {missing // 2**20 + 1} MiB more free space for a copy of its data. Free it, and "
+                "run again"
+            )
         for interrupted in self._folders(COPYING):
             shutil.rmtree(interrupted)
         folder = self._new_folder(COPYING)
@@ -134,7 +157,10 @@ class DataDirectory:
         return self._complete(folder)
 
     def _can_resume(self, folder: str) -> bool:
-        """Return whether an interrupted move can continue. If the server has run since, its new files must not replace the moved ones."""
+        """Return whether an interrupted move can continue.
+
+        If the server has run since, its new files must not replace the moved ones.
+        """
         in_both = [f"{self.path}/{name}" for name in self._entries() if os.path.lexists(f"{folder}/{name}")]
         being_copied = all(os.path.islink(path) or os.path.ismount(path) for path in in_both)
         return being_copied and (not self.log() or self._has_same_log(folder))
@@ -152,7 +178,9 @@ class DataDirectory:
         for path in self._records()[-1:]:
             with contextlib.suppress(ValueError, TypeError, KeyError):
                 found = json.loads(text_of(path))
-                return Record(position=list(found["position"]), absent=list(found["absent"]), finished=bool(found["finished"]))
+                return Record(
+                    position=list(found["position"]), absent=list(found["absent"]), finished=bool(found["finished"])
+                )
         return None
 
     def write_record(self, record: Record, folder: str = "") -> None:
@@ -176,14 +204,18 @@ class DataDirectory:
         ]
 
     def _folders(self, suffix: str = "") -> list[str]:
-        return sorted(path for path in glob.glob(f"{glob.escape(self.path)}/{FOLDER}*Z{suffix}") if not os.path.islink(path))
+        return sorted(
+            path for path in glob.glob(f"{glob.escape(self.path)}/{FOLDER}*Z{suffix}") if not os.path.islink(path)
+        )
 
     def _records(self) -> list[str]:
         return [f"{folder}/{RECORD}" for folder in self._folders() if os.path.exists(f"{folder}/{RECORD}")]
 
     def _new_folder(self, suffix: str) -> str:
         now = time.time()
-        while glob.glob(glob.escape(name := f"{self.path}/{FOLDER}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}") + "*"):
+        while glob.glob(
+            glob.escape(name := f"{self.path}/{FOLDER}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}") + "*"
+        ):
             now += 1
         os.mkdir(name + suffix, 0o700)
         _take_owner(name + suffix, os.stat(self.path))
@@ -199,7 +231,10 @@ class DataDirectory:
 
 
 def _copy(source: str, target: str) -> None:
-    """Copy a file or a directory durably, with its mode and owner. A symbolic link is copied as the data that it points to."""
+    """Copy a file or a directory durably, with its mode and owner.
+
+    A symbolic link is copied as the data that it points to.
+    """
     status = os.stat(source)
     if os.path.islink(target):  # The server's account can write here, and must not redirect what root writes.
         os.unlink(target)
@@ -215,7 +250,10 @@ def _copy(source: str, target: str) -> None:
 
 
 def _move(source: str, target: str) -> None:
-    """Move a file or a directory. A mount point or a symbolic link to a directory stays in place, and only its content moves."""
+    """Move a file or a directory.
+
+    A mount point or a symbolic link to a directory stays in place, and only its content moves.
+    """
     if not (os.path.islink(source) and os.path.isdir(source)):
         try:
             os.rename(source, target)
@@ -227,13 +265,18 @@ def _move(source: str, target: str) -> None:
     _copy(source, target)
     _files.sync(os.path.dirname(target))
     if faults := remove(source):
-        raise RaftError(f"the data was copied to {target}, but this could not be removed: {', '.join(faults)}. Remove it, and run again")
+        raise RaftError(
+            f"the data was copied to {target}, but this could not be removed: {', '.join(faults)}. Remove it, and run "
+            "again"
+        )
 
 
 def _write_json(path: str, content: object) -> None:
     """Replace a file durably. It gets the owner of its directory."""
     directory = os.stat(os.path.dirname(path))
-    _files.write(path, json.dumps(content).encode(), owner=(directory.st_uid, directory.st_gid) if os.getuid() == 0 else None)
+    _files.write(
+        path, json.dumps(content).encode(), owner=(directory.st_uid, directory.st_gid) if os.getuid() == 0 else None
+    )
 
 
 def _take_owner(path: str, model: os.stat_result) -> None:

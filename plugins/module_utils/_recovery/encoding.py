@@ -9,7 +9,8 @@ from __future__ import annotations
 import typing as t
 
 CONSTANTS = {0xC0: None, 0xC2: False, 0xC3: True}
-# The MessagePack types whose first byte is followed by a number: the kind of value, and the size of that number in bytes.
+# The MessagePack types whose first byte is followed by a number: the kind of value, and the size of that number in
+# bytes.
 SIZED = {
     **{first + step: ("bytes", 1 << step) for first in (0xC4, 0xD9) for step in range(3)},
     **{0xC7 + step: ("extension", 1 << step) for step in range(3)},
@@ -74,12 +75,17 @@ class _Reader:
 
 
 def unpack(data: bytes) -> t.Any:
-    """Decode a MessagePack value. Strings, floats and extensions stay bytes, because Go writes binary data as strings."""
+    """Decode a MessagePack value.
+
+    Strings, floats and extensions stay bytes, because Go writes binary data as strings.
+    """
     return _Reader(data).packed()
 
 
 def fields(data: bytes) -> t.Iterator[tuple[int, t.Any]]:
-    """Yield the number and value of each field of a Protocol Buffers message that has only integers and byte strings."""
+    """Yield the number and value of each field of a Protocol Buffers message that has only integers and byte
+    strings.
+    """
     reader = _Reader(data)
     while not reader.finished:
         number, wire_type = divmod(reader.varint(), 8)

@@ -38,7 +38,10 @@ class Server:
 
     @functools.cached_property
     def _unit(self) -> dict[str, str]:
-        """Return the unit's properties as they were at the first call. A property that has several lines is joined with spaces."""
+        """Return the unit's properties as they were at the first call.
+
+        A property that has several lines is joined with spaces.
+        """
         found: dict[str, str] = {}
         for line in self._systemctl("show", "-p", PROPERTIES).splitlines() if self._installation.unit else ():
             name, _sign, value = line.partition("=")
@@ -50,7 +53,9 @@ class Server:
         status, output, error = self._module.run_command(command)
         if status:
             log = self._installation.commands["log"]
-            raise RaftError(f"{shlex.join(command)} failed: {' '.join((error or output).split())}. See the server's log: {log}")
+            raise RaftError(
+                f"{shlex.join(command)} failed: {' '.join((error or output).split())}. See the server's log: {log}"
+            )
         return str(output)
 
     @property
@@ -82,7 +87,9 @@ class Server:
         if not self._installation.unit:
             self._installation.service.stop()
             if pid := self._installation.service.pid:
-                raise RaftError(f"the server still runs (PID {pid}), and not under its supervisor. Stop it, and run again")
+                raise RaftError(
+                    f"the server still runs (PID {pid}), and not under its supervisor. Stop it, and run again"
+                )
             return
         if self.enabled:
             self._systemctl("disable")
@@ -91,7 +98,10 @@ class Server:
         _progress.record("stopped the server")
 
     def start(self) -> None:
-        """Start the server and enable its unit. A missing data directory is created first, because OpenBao and Vault need one."""
+        """Start the server and enable its unit.
+
+        A missing data directory is created first, because OpenBao and Vault need one.
+        """
         if not self._installation.unit:
             self._installation.service.again()
             return
@@ -114,14 +124,21 @@ class Server:
         return "-ignore-quorum" in done.stdout + done.stderr
 
     def recover_command(self, *flags: str) -> str:
-        """Run `holdfast operator raft recover` and return its output. Raise RaftError with its message if it refuses."""
+        """Run `holdfast operator raft recover` and return its output.
+
+        Raise RaftError with its message if it refuses.
+        """
         done = self._run(*(f"-config={file}" for file in self._installation.settings.files), *flags)
         if done.returncode:
-            raise RaftError(f"holdfast {' '.join(RECOVER)} refused: {' '.join((done.stderr or done.stdout).split()).rstrip('.')}")
+            raise RaftError(
+                f"holdfast {' '.join(RECOVER)} refused: {' '.join((done.stderr or done.stdout).split()).rstrip('.')}"
+            )
         return done.stdout
 
     def _run(self, *flags: str) -> subprocess.CompletedProcess[str]:
-        """Run the command as the owner of the log and with the service's environment, which the configuration may refer to."""
+        """Run the command as the owner of the log and with the service's environment, which the configuration may refer
+        to.
+        """
         owner = os.stat(f"{self._data_dir}/raft")
         # The module's own run_command cannot change the account.
         return subprocess.run(  # pylint: disable=ansible-bad-function
@@ -141,7 +158,9 @@ def listening(peers: t.Sequence[Peer]) -> list[str]:
     """Return the node IDs of the peers whose cluster port accepts a connection from this host."""
 
     def accepts(peer: Peer) -> bool:
-        with contextlib.suppress(OSError, ValueError), socket.create_connection(endpoint(peer.address), CONNECT_TIMEOUT_S):
+        with contextlib.suppress(OSError, ValueError), socket.create_connection(
+            endpoint(peer.address), CONNECT_TIMEOUT_S
+        ):
             return True
         return False
 

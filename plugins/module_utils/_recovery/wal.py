@@ -4,8 +4,8 @@
 
 """A reader for holdfast's write-ahead log. node/src/holdfast/consensus/wal/writer.py describes the format.
 
-`holdfast operator raft recover` reports the same facts, but it needs a stopped server of version 0.3 or later. This reader works before
-anything is stopped or installed.
+`holdfast operator raft recover` reports the same facts, but it needs a stopped server of version 0.3 or later. This
+reader works before anything is stopped or installed.
 """
 
 from __future__ import annotations
@@ -72,8 +72,13 @@ class _Replay:
         self.node_id, self.cluster_id = node_id.decode(), cluster_id.decode()
 
     def members(self) -> tuple[Peer, ...]:
-        packed = self.memberships[max(self.memberships)] if self.memberships else self.snapshot[5] if self.snapshot else b""
-        return tuple(Peer(member[0].decode(), member[1].decode(), member[2] == VOTER) for member in (unpack(packed)[1] if packed else ()))
+        packed = (
+            self.memberships[max(self.memberships)] if self.memberships else self.snapshot[5] if self.snapshot else b""
+        )
+        return tuple(
+            Peer(member[0].decode(), member[1].decode(), member[2] == VOTER)
+            for member in (unpack(packed)[1] if packed else ())
+        )
 
 
 def segments(directory: str) -> list[str]:
@@ -101,7 +106,8 @@ def read(directory: str) -> RaftLog:
         raise Unreadable(f"{path} cannot be read: {exc.strerror}") from None
     except (*MALFORMED, struct.error) as exc:
         raise Unreadable(
-            f"{path} is damaged: {exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
+            f"{path} is damaged: "
+            f"{exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
         ) from None
 
 
@@ -126,11 +132,17 @@ def _record(sequence: int, data: bytes, offset: int) -> tuple[int, bytes] | None
         return None
     size, checksum, kind = RECORD.unpack_from(data, offset)
     payload = data[offset + RECORD.size : offset + RECORD.size + size]
-    return (kind, payload) if kind and checksum == zlib.crc32(payload, zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF)) else None
+    return (
+        (kind, payload)
+        if kind and checksum == zlib.crc32(payload, zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF))
+        else None
+    )
 
 
 def _durable_end(marker: bytes) -> tuple[int, int]:
-    """Return the segment and the offset that the log is known to have reached, from the content of the file `newest`."""
+    """Return the segment and the offset that the log is known to have reached, from the content of the file
+    `newest`.
+    """
     ends = []
     for slot in MARKER_SLOTS:
         size, checksum = MARKER.unpack_from(marker, slot)

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Secret-free descriptions of seal blocks, and detection of changes that would leave a server sealed. This module does no I/O."""
+"""Secret-free descriptions of seal blocks, and detection of changes that would leave a server sealed.
+
+This module does no I/O.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +19,16 @@ PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the
 # The settings that a server needs in order to start. OpenBao and Vault have defaults for those in HOLDFAST_NEEDS.
 NEEDED = {"transit": ("mount_path", "key_name"), "awskms": ("kms_key_id",), "static": ("current_key_id",)}
 HOLDFAST_NEEDS = {"transit": ("address",)}
-VARIABLE_ENDINGS = {"address": ("_ADDR",), "kms_key_id": ("_SEAL_KEY_ID", "_WRAPPER_KEY_ID")}  # Others end with the name of their setting.
+# Others end with the name of their setting.
+VARIABLE_ENDINGS = {"address": ("_ADDR",), "kms_key_id": ("_SEAL_KEY_ID", "_WRAPPER_KEY_ID")}
 FORCE = "If you are sure that the new seal opens the data, set holdfast_force=true"
 
 
 class Block(t.TypedDict):
-    """One seal block. `fingerprints` maps static key IDs to fingerprints, current key first ("" if only the host can read the key)."""
+    """One seal block.
+
+    `fingerprints` maps static key IDs to fingerprints, current key first ("" if only the host can read the key).
+    """
 
     disabled: bool
     fingerprints: dict[str, str]
@@ -59,7 +66,9 @@ def describe(configuration: str) -> Blocks:
     blocks: Blocks = {}
     for seal_type, body in re.findall(r'^seal "([^"]*)" \{\n(.*?)^\}', configuration, re.DOTALL | re.MULTILINE):
         values = dict(re.findall(r'^  (\w+) = "?(.*?)"?$', body, re.MULTILINE))
-        keys = {values.get(f"{name}_id", ""): values[name] for name in ("current_key", "previous_key") if values.get(name)}
+        keys = {
+            values.get(f"{name}_id", ""): values[name] for name in ("current_key", "previous_key") if values.get(name)
+        }
         blocks[seal_type] = Block(
             disabled=is_disabled(values.get("disabled")),
             fingerprints={key_id: _fingerprint(key) for key_id, key in keys.items()},
@@ -74,10 +83,11 @@ def _fingerprint(text: str) -> str:
 
 
 def for_rollback(old: str, new: str) -> str:
-    """Return the server configuration to roll back to after a failed restart: `old`, but with the static seal block of `new` if that
-    block adds a seal key.
+    """Return the server configuration to roll back to after a failed restart: `old`, but with the static seal block of
+    `new` if that block adds a seal key.
 
-    A server that has started with the added key may encrypt the root key with it at once. Without that key, it would stay sealed.
+    A server that has started with the added key may encrypt the root key with it at once. Without that key, it would
+    stay sealed.
     """
     before, after = (describe(text).get("static") for text in (old, new))
     if not before or not after or before["disabled"] or after["disabled"] or not all(after["fingerprints"].values()):
@@ -96,8 +106,12 @@ def is_set_elsewhere(settings: t.Iterable[str], variables: t.Iterable[str]) -> b
     return "seal" in settings or any(name.endswith("_SEAL_TYPE") or "_STATIC_SEAL_" in name for name in variables)
 
 
-def missing_settings(seal: t.Mapping[str, t.Mapping[str, t.Any] | None], variables: t.Collection[str], is_holdfast: bool) -> list[str]:
-    """Return the required seal settings that are neither in the seal blocks nor in the environment, such as `transit.mount_path`."""
+def missing_settings(
+    seal: t.Mapping[str, t.Mapping[str, t.Any] | None], variables: t.Collection[str], is_holdfast: bool
+) -> list[str]:
+    """Return the required seal settings that are neither in the seal blocks nor in the environment, such as
+    `transit.mount_path`.
+    """
     missing = []
     for seal_type, given in seal.items():
         block = given or {}
@@ -117,8 +131,8 @@ def enabled(blocks: Blocks) -> str:
 def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection, force: bool = False) -> str:
     """Return the reason why a server that restarts with the seal blocks `wanted` could not decrypt its data, or "".
 
-    `configured` has the current seal blocks of the hosts that hold data. `protection` is the seal that the cluster itself reports. With
-    `force`, a problem counts only if that report confirms it.
+    `configured` has the current seal blocks of the hosts that hold data. `protection` is the seal that the cluster
+    itself reports. With `force`, a problem counts only if that report confirms it.
     """
     guessed = set(map(enabled, configured))
     seal_type = protection.seal_type or (guessed.pop() if len(guessed) == 1 and not force else "")
@@ -127,9 +141,9 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
         return ""
     if seal_type not in wanted:
         return (
-            f"the cluster's root key is protected by the seal {seal_type}, and holdfast_seal no longer has it, so a restarted server "
-            f"would stay sealed. Put {seal_type} back. To migrate away from that seal, add disabled: true to its settings and run build; "
-            "remove it only after that"
+            f"the cluster's root key is protected by the seal {seal_type}, and holdfast_seal no longer has it, so a "
+            f"restarted server would stay sealed. Put {seal_type} back. To migrate away from that seal, add disabled: "
+            "true to its settings and run build; remove it only after that"
         )
     if force and not protection.key_id:
         return ""
@@ -139,8 +153,8 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
     if seal_type == "transit" and not force and all(names) and wanted[seal_type]["key_name"] not in ("", *names):
         return (
             f"the cluster's root key is protected by the transit key {min(names)}, and holdfast_seal names "
-            f"{wanted[seal_type]['key_name']}, so a restarted server would stay sealed. Put the old name back; to get a new key, rotate "
-            f"it in the transit engine. {FORCE}"
+            f"{wanted[seal_type]['key_name']}, so a restarted server would stay sealed. Put the old name back; to get "
+            f"a new key, rotate it in the transit engine. {FORCE}"
         )
     return ""
 
@@ -148,8 +162,8 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
 def _static_fault(wanted: t.Mapping[str, str], present: t.Sequence[Block], key_id: str) -> str:
     """Return why the `wanted` static seal keys may be unable to decrypt the cluster's root key, or "".
 
-    `key_id` names the key that protects it. If that is unknown, every host's current key must be among the wanted ones. `wanted` is empty
-    while the file seal.key is missing, which the playbook checks separately.
+    `key_id` names the key that protects it. If that is unknown, every host's current key must be among the wanted ones.
+    `wanted` is empty while the file seal.key is missing, which the playbook checks separately.
     """
     keys = [list(block["fingerprints"].items()) for block in present]
     needed = [pair for pairs in keys for pair in (pairs if key_id else pairs[:1]) if key_id in ("", pair[0])]
@@ -159,11 +173,12 @@ def _static_fault(wanted: t.Mapping[str, str], present: t.Sequence[Block], key_i
     name, mark = lacking[0]
     if mark and mark in wanted.values():
         return (
-            f"the seal key is the right one, but the cluster knows it by the ID {name}, so a restarted server would stay sealed. Set "
-            f"current_key_id: '{name}' in holdfast_seal, below static"
+            f"the seal key is the right one, but the cluster knows it by the ID {name}, so a restarted server would "
+            f"stay sealed. Set current_key_id: '{name}' in holdfast_seal, below static"
         )
     return (
-        f"the cluster's root key is protected by the seal key {name}, which is not among the keys of this run (seal.key, "
-        f"{PREVIOUS_KEY_FILE} or holdfast_seal), so a restarted server would stay sealed. Put that key back; it is in the configuration "
+        f"the cluster's root key is protected by the seal key {name}, which is not among the keys of this run "
+        f"(seal.key, {PREVIOUS_KEY_FILE} or holdfast_seal), so a restarted server would stay sealed. Put that key "
+        "back; it is in the configuration "
         f'of each server. To get a new key, see "Rotate the seal key" in docs/rekey.md{"" if key_id else f". {FORCE}"}'
     )

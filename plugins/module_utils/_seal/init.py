@@ -55,11 +55,12 @@ def check_key(name: str, key: str) -> None:
         first = base64.b64decode("".join(key.splitlines()), validate=True)[:1]
     except ValueError:
         first = b""
-    tag = (first[0] & 0x3F if first[0] & 0x40 else first[0] >> 2 & 0x0F) if first and first[0] & 0x80 else 0  # RFC 4880, 4.2
+    # RFC 4880, 4.2
+    tag = (first[0] & 0x3F if first[0] & 0x40 else first[0] >> 2 & 0x0F) if first and first[0] & 0x80 else 0
     if tag != PUBLIC_KEY:
         raise RaftError(
-            f"{name}: not a public PGP key in base64, which gpg --export NAME | base64 prints (keybase:NAME and files are understood by "
-            "the command line of the servers only); nothing was initialised"
+            f"{name}: not a public PGP key in base64, which gpg --export NAME | base64 prints (keybase:NAME and files "
+            "are understood by the command line of the servers only); nothing was initialised"
         )
 
 
@@ -79,7 +80,9 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
 
 @dataclasses.dataclass
 class Bootstrap:
-    """The steps that start a new cluster on its first server: call `observe`, then `initialize`, `unseal` and `activate_ha_storage`."""
+    """The steps that start a new cluster on its first server: call `observe`, then `initialize`, `unseal` and
+    `activate_ha_storage`.
+    """
 
     client: Client
     peers: t.Sequence[str]
@@ -96,7 +99,9 @@ class Bootstrap:
 
         Raises Refused if continuing could lose or overwrite keys.
         """
-        self.waiter.until(lambda: read_node(self.client), lambda node: True, f"{self.client.url} to respond", (Unreachable,))
+        self.waiter.until(
+            lambda: read_node(self.client), lambda node: True, f"{self.client.url} to respond", (Unreachable,)
+        )
         peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
         self._read([self.client.url, *peers])
         self.kept = self.key_store.read()
@@ -127,7 +132,11 @@ class Bootstrap:
             return self.nodes
 
         with contextlib.suppress(TimedOut):
-            waiter.until(read, lambda nodes: bool(self.initialized_url) or all(node.reachable for node in nodes), "all servers to answer")
+            waiter.until(
+                read,
+                lambda nodes: bool(self.initialized_url) or all(node.reachable for node in nodes),
+                "all servers to answer",
+            )
 
     @property
     def initialized_url(self) -> str:
@@ -147,7 +156,10 @@ class Bootstrap:
         return state
 
     def initialize(self) -> bytes | None:
-        """Initialise the server, store the response immediately, and return it. Return None if the cluster is already initialised."""
+        """Initialise the server, store the response immediately, and return it.
+
+        Return None if the cluster is already initialised.
+        """
         if self.initialized_url:
             return None
         automatic = self.nodes[0].seal_type not in ("", "shamir")
@@ -166,10 +178,12 @@ class Bootstrap:
         return answer
 
     def _handle_init_error(self, error: RaftError) -> None:
-        """Handle a failed `sys/init` request. Raises Refused if the server was initialised anyway, because its keys are then lost.
+        """Handle a failed `sys/init` request.
 
-        OpenBao and Vault reject some PGP keys only after initialising. The key store's pending file is removed only if the request
-        certainly had no effect, because a proxy may time out while the server is still working.
+        Raises Refused if the server was initialised anyway, because its keys are then lost.
+
+        OpenBao and Vault reject some PGP keys only after initialising. The key store's pending file is removed only if
+        the request certainly had no effect, because a proxy may time out while the server is still working.
         """
         refused = isinstance(error, ApiError) and error.status == 400
         unsent = isinstance(error, Unreachable) and not isinstance(error, OutcomeUnknown)
@@ -181,7 +195,9 @@ class Bootstrap:
             self.key_store.abandon()
 
     def unseal(self, wait: bool) -> None:
-        """Unseal the server if it is initialised, and wait for a leader, because other servers cannot join before that."""
+        """Unseal the server if it is initialised, and wait for a leader, because other servers cannot join before
+        that.
+        """
         if not self.nodes[0].initialized:
             return
         unseal(self.client, shares_in(self.kept), self.waiter, wait)
@@ -196,14 +212,17 @@ class Bootstrap:
     def _will_lead(self) -> bool:
         """Return whether the server will become the leader on its own once it is unsealed.
 
-        It must be the only initialised server, and be in a Raft cluster. With `ha_storage`, a server that was initialised before this run
-        may have no Raft cluster until `activate_ha_storage` forms one.
+        It must be the only initialised server, and be in a Raft cluster. With `ha_storage`, a server that was
+        initialised before this run may have no Raft cluster until `activate_ha_storage` forms one.
         """
         node = self.nodes[0]
         return len([node for node in self.nodes if node.initialized]) == 1 and (not node.shared or self.formed)
 
     def activate_ha_storage(self) -> bool:
-        """Bootstrap Raft for `ha_storage` if it has no members yet. Return False if this server must join an existing cluster instead."""
+        """Bootstrap Raft for `ha_storage` if it has no members yet.
+
+        Return False if this server must join an existing cluster instead.
+        """
         client = self._with_token()
         if _members(client):
             return True
@@ -236,14 +255,16 @@ class Bootstrap:
             return
         if shares_in(self.kept):
             raise Refused(
-                "no server is initialised, but the key store (shares_file or shares_command) holds unseal keys already, which are never "
-                "overwritten; move them away if their cluster is gone, or start its servers on their old data"
+                "no server is initialised, but the key store (shares_file or shares_command) holds unseal keys "
+                "already, which are never overwritten; move them away if their cluster is gone, or start its servers "
+                "on their old data"
             )
         silent = [peer.url for peer in self.nodes if not peer.reachable]
         if silent:
             raise Unreachable(
-                f"{', '.join(silent)} did not respond, so there may be a cluster that is initialised already; nothing was done. Start "
-                f"these servers, or leave them out of the inventory, and run again (last error: {self._first_error()})"
+                f"{', '.join(silent)} did not respond, so there may be a cluster that is initialised already; nothing "
+                "was done. Start these servers, or leave them out of the inventory, and run again (last error: "
+                f"{self._first_error()})"
             )
 
     def _first_error(self) -> str:
@@ -251,9 +272,9 @@ class Bootstrap:
 
     def _lost(self) -> str:
         return (
-            f"{self.client.url} was initialised, but a run of this controller was interrupted before its unseal keys were stored. Unless "
-            "another controller initialised it and has them, they are lost. The server holds no data yet, so in that case stop it, move "
-            "its data directory away, start it, and run again"
+            f"{self.client.url} was initialised, but a run of this controller was interrupted before its unseal keys "
+            "were stored. Unless another controller initialised it and has them, they are lost. The server holds no "
+            "data yet, so in that case stop it, move its data directory away, start it, and run again"
         )
 
 

@@ -51,7 +51,9 @@ def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) ->
 
 
 def check_replaceable(content: bytes, place: str, count: int, threshold: int) -> None:
-    """Raise KeyStoreError unless the shares in `content` can be replaced by `count` new ones without changing its format."""
+    """Raise KeyStoreError unless the shares in `content` can be replaced by `count` new ones without changing its
+    format.
+    """
     trial = [b"\xff1" + os.urandom(31) for _share in range(count)]
     try:
         fits = {share_bytes(share) for share in shares_in(replace_shares(content, trial, threshold))} == set(trial)
@@ -59,9 +61,8 @@ def check_replaceable(content: bytes, place: str, count: int, threshold: int) ->
         fits = False
     if not fits:
         raise KeyStoreError(
-            f"{place} cannot take {count} new shares of the key without losing its format or notes; nothing was changed. "
-            "Keep the number of shares "
-            "that the file has, or put them into a file with one share on each line"
+            f"{place} cannot take {count} new shares of the key without losing its format or notes; nothing was "
+            "changed. Keep the number of shares that the file has, or put them into a file with one share on each line"
         )
 
 
@@ -82,7 +83,9 @@ def _in_json(document: t.Any, shares: t.Sequence[bytes], threshold: int) -> t.An
     # After a seal migration, the file still uses its original field names.
     unseal = any(document.get(name) for name in UNSEAL_KEY_FIELDS)
     names, counts = (UNSEAL_KEY_FIELDS, UNSEAL_COUNTS) if unseal else (RECOVERY_KEY_FIELDS, RECOVERY_COUNTS)
-    new: dict[str, t.Any] = {name: [_encoded(share, str(document[name][0])) for share in shares] for name in names if document.get(name)}
+    new: dict[str, t.Any] = {
+        name: [_encoded(share, str(document[name][0])) for share in shares] for name in names if document.get(name)
+    }
     for aliases, number in zip(counts, (len(shares), threshold)):
         new.update({name: number for name in aliases if name in document})
     return {**document, **new}
@@ -92,15 +95,24 @@ def _dumped_like(text: str, document: t.Any) -> str:
     """Serialise `document` as JSON with the same indentation, separators and line endings as the JSON in `text`."""
     indent = re.match(r"\s*[{\[]\r?\n([ \t]*)", text)
     separators = (", " if not indent and re.search(r'["\]], "', text) else ",", ": " if '": ' in text else ":")
-    dumped = json.dumps(document, indent=indent[1] if indent else None, separators=separators, ensure_ascii=text.isascii())
+    dumped = json.dumps(
+        document, indent=indent[1] if indent else None, separators=separators, ensure_ascii=text.isascii()
+    )
     return (dumped.replace("\n", "\r\n") if "\r\n" in text else dumped) + text[len(text.rstrip()) :]
 
 
 def _in_text(text: str, old: t.AbstractSet[bytes | None], shares: t.Sequence[bytes], threshold: int) -> str:
-    """Replace the shares in printed output, YAML, shell variables or notes. YAML may list them twice, in base64 and in hexadecimal."""
+    """Replace the shares in printed output, YAML, shell variables or notes.
+
+    YAML may list them twice, in base64 and in hexadecimal.
+    """
     for hexadecimal in (False, True):
         plain = ESCAPES.sub(lambda found: " " * len(found[0]), text)
-        places = [found.span() for found in WORD.finditer(plain) if share_bytes(found[0]) in old and _is_hex(found[0]) == hexadecimal]
+        places = [
+            found.span()
+            for found in WORD.finditer(plain)
+            if share_bytes(found[0]) in old and _is_hex(found[0]) == hexadecimal
+        ]
         if places:
             text = _in_places(text, places, shares)
     counts = RECOVERY_COUNTS if re.search(r"recovery_keys_(b64|hex|base64):\s*\n\s*-", text) else UNSEAL_COUNTS
@@ -122,14 +134,19 @@ def _in_places(text: str, places: t.Sequence[tuple[int, int]], shares: t.Sequenc
             raise ValueError("the number of shares in the key file cannot change, because there are notes between them")
         gaps += [_renumbered(gap, step) for step in range(1, len(shares) - len(places) + 1)]
     words = [_encoded(share, text[slice(*places[0])]) for share in shares]
-    return text[: places[0][0]] + words[0] + "".join(gap + word for gap, word in zip(gaps, words[1:])) + text[places[-1][1] :]
+    return (
+        text[: places[0][0]]
+        + words[0]
+        + "".join(gap + word for gap, word in zip(gaps, words[1:]))
+        + text[places[-1][1] :]
+    )
 
 
 def _has_notes(head: str, gaps: t.Sequence[str]) -> bool:
     """Return True if a key file seems to have notes about single key shares.
 
-    `head` is the text before the first share, and `gaps` are the texts between the shares. They count as notes if they contain comments
-    or extra lines, or differ in more than numbers.
+    `head` is the text before the first share, and `gaps` are the texts between the shares. They count as notes if they
+    contain comments or extra lines, or differ in more than numbers.
     """
     first, *others = (re.sub(r"\d+", "", part) for part in (head, *gaps))
     lines_differ = "\n" in others[0] and first.rpartition("\n")[2] != others[0].rpartition("\n")[2]
@@ -137,10 +154,14 @@ def _has_notes(head: str, gaps: t.Sequence[str]) -> bool:
 
 
 def _gap_after_one(text: str, start: int, end: int) -> str:
-    """Return the text to insert before a second key share in a file that has only one, so that its line looks like that of the first."""
+    """Return the text to insert before a second key share in a file that has only one, so that its line looks like that
+    of the first.
+    """
     before = text[text.rfind("\n", 0, start) + 1 : start]
     if not re.search(r"\d|^[\s-]*$", ESCAPES.sub("", before)):
-        raise ValueError("the key file has its only share in a variable, and a second variable of that name would override it")
+        raise ValueError(
+            "the key file has its only share in a variable, and a second variable of that name would override it"
+        )
     return text[end:].partition("\n")[0] + "\n" + before
 
 

@@ -64,14 +64,17 @@ def shares_in(content: bytes | None) -> list[str]:
 
     Recovery keys become unseal keys when a cluster migrates away from auto-unseal.
 
-    Accepts the response of `sys/init`, the output of `operator init`, a list, shell variables, or notes with one key per line. If any
-    word looks like a damaged key, all words are returned, so that the caller's `share_bytes` check fails.
+    Accepts the response of `sys/init`, the output of `operator init`, a list, shell variables, or notes with one key
+    per line. If any word looks like a damaged key, all words are returned, so that the caller's `share_bytes` check
+    fails.
     """
     values = parsed(content)
     if values is None:
         words = _words(_text_of(content))
         shares = [word for word in words if share_bytes(word)]
-        return shares if shares and not any(LIKE_SHARE.fullmatch(word) for word in words if word not in shares) else words
+        return (
+            shares if shares and not any(LIKE_SHARE.fullmatch(word) for word in words if word not in shares) else words
+        )
     for name in (*UNSEAL_KEY_FIELDS, *RECOVERY_KEY_FIELDS):
         if values.get(name):
             return [str(share).strip() for share in values[name]]
@@ -99,7 +102,9 @@ def _words(text: str) -> list[str]:
 
 
 def fault_of(content: bytes | None, wanted: str) -> str:
-    """Return the phrase "contains no `wanted`" for an error message, with the reason if `content` is empty or invalid JSON."""
+    """Return the phrase "contains no `wanted`" for an error message, with the reason if `content` is empty or invalid
+    JSON.
+    """
     text = _text_of(content)
     reason = "" if text.strip() else " (it is empty)"
     if opening := JSON_OPENING.search(text):
@@ -118,7 +123,10 @@ def has_recovery_keys(content: bytes | None) -> bool:
 
 
 def token_in(content: bytes | None) -> str | None:
-    """Return the token from a `sys/init` or login response, or the only word of a plain file. Return None if there is none."""
+    """Return the token from a `sys/init` or login response, or the only word of a plain file.
+
+    Return None if there is none.
+    """
     values = parsed(content)
     if values is None:
         words = [word for word in _words(_text_of(content)) if word != "export"]
@@ -128,7 +136,10 @@ def token_in(content: bytes | None) -> str | None:
 
 
 def word(value: t.Any, what: str) -> str:
-    """Return `value` stripped, for use in an HTTP header. Raises KeyStoreError, without showing the value, if it is not one word."""
+    """Return `value` stripped, for use in an HTTP header.
+
+    Raises KeyStoreError, without showing the value, if it is not one word.
+    """
     text = str(value or "").strip()
     if not all("!" <= character <= "~" for character in text):
         raise KeyStoreError(f"the {what} is not a single word of printable ASCII characters")
@@ -145,7 +156,12 @@ def from_file(path: str) -> bytes:
 
 def saved_key_files(directories: t.Iterable[str], ending: str = "keys.json") -> list[str]:
     """Return the key files that the playbooks have saved for old snapshots in these directories, the oldest first."""
-    found = {path for directory in directories for path in glob.glob(f"{glob.escape(directory)}/*.{ending}") if os.path.isfile(path)}
+    found = {
+        path
+        for directory in directories
+        for path in glob.glob(f"{glob.escape(directory)}/*.{ending}")
+        if os.path.isfile(path)
+    }
     return sorted(found, key=os.path.getmtime)
 
 
@@ -155,7 +171,10 @@ def from_command(argv: t.Sequence[str]) -> bytes | None:
 
 
 def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
-    """Run `ARGV VERB` with `data` on standard input, and return its output. Raises KeyStoreError if the command fails."""
+    """Run `ARGV VERB` with `data` on standard input, and return its output.
+
+    Raises KeyStoreError if the command fails.
+    """
     try:
         done = subprocess.run([*argv, verb], input=data, capture_output=True, timeout=COMMAND_TIMEOUT, check=False)
     except OSError as exc:
@@ -302,7 +321,10 @@ def seal_key_in(content: bytes) -> bytes:
 
 
 def seal_key_from_file(path: str) -> bytes:
-    """Return the static seal key in a file, or b"" if `path` is empty. Raises KeyStoreError if the file has no valid key."""
+    """Return the static seal key in a file, or b"" if `path` is empty.
+
+    Raises KeyStoreError if the file has no valid key.
+    """
     key = seal_key_in(from_file(path)) if path else b""
     if path and not key:
         raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, as they are, in hexadecimal or in base64")

@@ -4,9 +4,9 @@
 
 """Key stores for the response of `sys/init`, which contains the unseal keys and the root token.
 
-`sys/init` responds only once, and losing the response means losing the data. The store is therefore locked against other runs and tested
-before the request (created, written, synced and read back). The response then goes to the open file descriptor in a single write. If that
-fails, it goes to another private file, which the error names.
+`sys/init` responds only once, and losing the response means losing the data. The store is therefore locked against
+other runs and tested before the request (created, written, synced and read back). The response then goes to the open
+file descriptor in a single write. If that fails, it goes to another private file, which the error names.
 """
 
 from __future__ import annotations
@@ -40,9 +40,9 @@ BUSY = "another run is initialising this cluster"
 class FileKeyStore:
     """A key store in a file with mode 0600. The response is written to `PATH.pending`, which is then renamed.
 
-    A run that may change either file holds an exclusive lock on `PATH.lock`. The lock file is never removed, because two runs could then
-    lock different files. It also lists the API addresses of the servers that the keys belong to, one per line. A directory may serve
-    several clusters, and the keys do not identify their own.
+    A run that may change either file holds an exclusive lock on `PATH.lock`. The lock file is never removed, because
+    two runs could then lock different files. It also lists the API addresses of the servers that the keys belong to,
+    one per line. A directory may serve several clusters, and the keys do not identify their own.
     """
 
     def __init__(self, path: str, allow_ephemeral: bool = False) -> None:
@@ -58,8 +58,8 @@ class FileKeyStore:
 
         With `change=False`, take a shared lock, create nothing and allow no changes.
 
-        Raises KeyStoreError if another run holds the lock. If the lock file cannot be created, keys cannot be stored either, which
-        `prepare` reports if it is called.
+        Raises KeyStoreError if another run holds the lock. If the lock file cannot be created, keys cannot be stored
+        either, which `prepare` reports if it is called.
         """
         if change and self._location_error():
             return
@@ -102,10 +102,11 @@ class FileKeyStore:
             raise KeyStoreError(f"{self.path}.lock cannot be written: {exc.strerror}") from exc
 
     def read(self) -> bytes | None:
-        """Return the stored `sys/init` response, which has the unseal keys and the root token, or None if there is none.
+        """Return the stored `sys/init` response, which has the unseal keys and the root token, or None if there is
+        none.
 
-        This includes a response that a killed run wrote to `PATH.pending` but did not rename. With the exclusive lock, the rename is
-        completed.
+        This includes a response that a killed run wrote to `PATH.pending` but did not rename. With the exclusive lock,
+        the rename is completed.
         """
         if os.path.lexists(self.path):
             return _bytes(self.path)
@@ -117,11 +118,15 @@ class FileKeyStore:
                 os.replace(self.pending, self.path)
                 _sync_directory(self.path)
             except OSError as exc:
-                raise KeyStoreError(f"{self.pending} holds the unseal keys and could not be renamed: {exc.strerror}") from exc
+                raise KeyStoreError(
+                    f"{self.pending} holds the unseal keys and could not be renamed: {exc.strerror}"
+                ) from exc
         return waiting
 
     def interrupted(self) -> bool:
-        """Return whether an earlier run began to initialise a server, but never finished storing its unseal keys in this file."""
+        """Return whether an earlier run began to initialise a server, but never finished storing its unseal keys in
+        this file.
+        """
         return os.path.lexists(self.pending) and not os.path.lexists(self.path)
 
     def prepare(self) -> None:
@@ -137,12 +142,15 @@ class FileKeyStore:
                 self.lock()
             if not self._exclusive:
                 raise KeyStoreError(
-                    f"unseal keys could not be stored in {self.path}: {self.path}.lock cannot be locked; nothing was initialised"
+                    f"unseal keys could not be stored in {self.path}: {self.path}.lock cannot be locked; nothing was "
+                    "initialised"
                 )
             if os.path.lexists(self.path):
                 raise KeyStoreError(f"{self._useless()}; nothing was initialised")
             if parsed(_bytes(self.pending)):
-                raise KeyStoreError(f"{self.pending} holds unseal keys already, which are never overwritten; nothing was initialised")
+                raise KeyStoreError(
+                    f"{self.pending} holds unseal keys already, which are never overwritten; nothing was initialised"
+                )
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(self.pending)
             self._fd = os.open(self.pending, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
@@ -153,12 +161,14 @@ class FileKeyStore:
             _sync_directory(self.pending)
             if _bytes(self.pending) != blank:
                 raise KeyStoreError(
-                    f"unseal keys could not be stored in {self.pending}: test data did not read back as it was written; "
-                    "nothing was initialised"
+                    f"unseal keys could not be stored in {self.pending}: test data did not read back as it was "
+                    "written; nothing was initialised"
                 )
         except OSError as exc:
             self.abandon()
-            raise KeyStoreError(f"unseal keys could not be stored in {self.path}: {exc.strerror}; nothing was initialised") from exc
+            raise KeyStoreError(
+                f"unseal keys could not be stored in {self.path}: {exc.strerror}; nothing was initialised"
+            ) from exc
 
     def keep(self, answer: bytes) -> None:
         """Write the `sys/init` response to `PATH.pending`, sync that file and rename it to `PATH`.
@@ -173,9 +183,13 @@ class FileKeyStore:
             os.fsync(self._fd)
             held = self._holds_pending()
         except OSError as exc:
-            raise _rescued(answer, self._directory, f"{self.pending} could not be written ({exc.strerror})", self.path) from exc
+            raise _rescued(
+                answer, self._directory, f"{self.pending} could not be written ({exc.strerror})", self.path
+            ) from exc
         if not held:
-            raise _rescued(answer, self._directory, f"the key file {self.pending} was removed by another program", self.path)
+            raise _rescued(
+                answer, self._directory, f"the key file {self.pending} was removed by another program", self.path
+            )
         try:
             if os.path.lexists(self.path):
                 raise OSError(0, "the key file exists already, and is never overwritten")
@@ -184,22 +198,26 @@ class FileKeyStore:
         except OSError as exc:
             where = self.pending if self._holds_pending() else self.path
             raise KeyStoreError(
-                f"the server is initialised, and its unseal keys and root token are in {where}, which could not be renamed to "
-                f"{self.path}: {exc.strerror}; keep that file, remove the cause, and run again"
+                f"the server is initialised, and its unseal keys and root token are in {where}, which could not be "
+                f"renamed to {self.path}: {exc.strerror}; keep that file, remove the cause, and run again"
             ) from exc
         finally:
             self._close()
 
     def obstacle(self) -> str:
-        """Return the reason why a new cluster's unseal keys could not be stored in this file, or "" if none is found. Changes nothing."""
+        """Return the reason why a new cluster's unseal keys could not be stored in this file, or "" if none is found.
+
+        Changes nothing.
+        """
         if error := self._location_error():
             return error
         if shares_in(self.read()):
             owners = f"those of {', '.join(self.servers())}" if self.servers() else "maybe those of another cluster"
             return (
-                f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a place of its own, "
-                "with holdfast_home or another holdfast_cluster_name; move the file away only if the cluster that it belongs to is gone. "
-                "To bring that cluster back from a snapshot, keep the file, and see Rebuild a lost cluster in docs/backup-and-restore.md"
+                f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a "
+                "place of its own, with holdfast_home or another holdfast_cluster_name; move the file away only if the "
+                "cluster that it belongs to is gone. To bring that cluster back from a snapshot, keep the file, and "
+                "see Rebuild a lost cluster in docs/backup-and-restore.md"
             )
         if os.path.lexists(self.path):
             return self._useless()
@@ -222,15 +240,23 @@ class FileKeyStore:
         return os.path.dirname(os.path.abspath(self.path))
 
     def _useless(self) -> str:
-        """Return the error message for a key file that exists but holds no unseal keys. It may be damaged, so it is never overwritten."""
-        return f"{self.path} {fault_of(_bytes(self.path), 'unseal keys')}: restore it, or move it away if it is no longer needed"
+        """Return the error message for a key file that exists but holds no unseal keys.
+
+        It may be damaged, so it is never overwritten.
+        """
+        return (
+            f"{self.path} {fault_of(_bytes(self.path), 'unseal keys')}: restore it, or move it away if it is no longer "
+            "needed"
+        )
 
     def _location_error(self) -> str:
         way_out = "use shares_command (in the playbooks: holdfast_shares_command)"
         return _ephemeral.write_error(self.path, self._allow_ephemeral, way_out)
 
     def _holds_pending(self) -> bool:
-        """Return whether `PATH.pending` is still the file that `prepare` created for the unseal keys, and was not removed or replaced."""
+        """Return whether `PATH.pending` is still the file that `prepare` created for the unseal keys, and was not
+        removed or replaced.
+        """
         if self._fd < 0:
             return False
         try:
@@ -245,14 +271,20 @@ class FileKeyStore:
 
 
 class CommandKeyStore:
-    """A key store behind a command. `ARGV store` reads the JSON from standard input, and `ARGV read` prints it, or nothing."""
+    """A key store behind a command.
+
+    `ARGV store` reads the JSON from standard input, and `ARGV read` prints it, or nothing.
+    """
 
     def __init__(self, argv: t.Sequence[str]) -> None:
         self._argv = list(argv)
         self._lock = -1
 
     def lock(self, change: bool = True) -> None:
-        """Do nothing. The key store's command may serve many clusters, so it is locked only by `prepare`, during an initialisation."""
+        """Do nothing.
+
+        The key store's command may serve many clusters, so it is locked only by `prepare`, during an initialisation.
+        """
 
     def release(self) -> None:
         """Release the lock that keeps other runs from initialising a cluster with the same key store command."""
@@ -269,16 +301,20 @@ class CommandKeyStore:
     def prepare(self) -> None:
         """Lock the key store's command, and test it by storing a random value and reading it back.
 
-        Raises KeyStoreError if the test fails, or if the command already holds unseal keys, which are never overwritten.
+        Raises KeyStoreError if the test fails, or if the command already holds unseal keys, which are never
+        overwritten.
         """
         self._lock_program()
         if shares_in(self.read()):
-            raise KeyStoreError(f"{BUSY}: {self._argv[0]} holds unseal keys that were stored since this run started; run again")
+            raise KeyStoreError(
+                f"{BUSY}: {self._argv[0]} holds unseal keys that were stored since this run started; run again"
+            )
         probe = json.dumps({"holdfast_probe": secrets.token_hex(8)}).encode()
         call(self._argv, "store", probe)
         if self.read() != probe:
             raise KeyStoreError(
-                f"the key store command {self._argv[0]} did not return the data it was given as a test; nothing was initialised"
+                f"the key store command {self._argv[0]} did not return the data it was given as a test; nothing was "
+                "initialised"
             )
 
     def keep(self, answer: bytes) -> None:
@@ -298,10 +334,14 @@ class CommandKeyStore:
         raise _rescued(answer, os.path.expanduser("~"), reason, f"{self._argv[0]} store")
 
     def abandon(self) -> None:
-        """Do nothing after a failed initialisation. The test value that `prepare` stored is no secret, and the next run replaces it."""
+        """Do nothing after a failed initialisation.
+
+        The test value that `prepare` stored is no secret, and the next run replaces it.
+        """
 
     def _lock_program(self) -> None:
-        """Lock the executable of the key store command, so that only one run on this machine initialises a cluster with it at a time.
+        """Lock the executable of the key store command, so that only one run on this machine initialises a cluster with
+        it at a time.
 
         If the executable cannot be opened, the run continues without a lock.
         """
@@ -317,7 +357,8 @@ class CommandKeyStore:
             except BlockingIOError:
                 if time.monotonic() > deadline:
                     raise KeyStoreError(
-                        f"{BUSY}, or another cluster, with the key store command {self._argv[0]}; run again when it has ended"
+                        f"{BUSY}, or another cluster, with the key store command {self._argv[0]}; run again when it "
+                        "has ended"
                     ) from None
             except OSError:
                 return
@@ -368,12 +409,12 @@ def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStore
         except OSError:
             continue
         return KeyStoreError(
-            f"the server is initialised, but {reason}; its unseal keys and root token are in {path} instead (mode 0600): "
-            f"give them to {place}, remove that file, and run again"
+            f"the server is initialised, but {reason}; its unseal keys and root token are in {path} instead (mode "
+            f"0600): give them to {place}, remove that file, and run again"
         )
     return KeyStoreError(
-        f"the server is initialised, but {reason}, and no other file could be written: its unseal keys are lost, and it "
-        "holds no data yet; stop it, move its data directory away, start it, and run again"
+        f"the server is initialised, but {reason}, and no other file could be written: its unseal keys are lost, and "
+        "it holds no data yet; stop it, move its data directory away, start it, and run again"
     )
 
 
@@ -387,5 +428,8 @@ def _bytes(path: str) -> bytes | None:
 
 
 def _sync_directory(path: str) -> None:
-    """Sync the directory of a key file. New unseal keys exist nowhere else, so a directory that cannot be synced is an error."""
+    """Sync the directory of a key file.
+
+    New unseal keys exist nowhere else, so a directory that cannot be synced is an error.
+    """
     _files.sync(os.path.dirname(os.path.abspath(path)))

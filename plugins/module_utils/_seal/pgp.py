@@ -24,7 +24,10 @@ PASSPHRASE_TIMEOUT_S = 300  # seconds to allow for typing a passphrase
 
 
 def public_key(path: str) -> str:
-    """Read a public key (binary, ASCII-armoured or base64), and return it in base64 for `sys/init`. Raises KeyStoreError."""
+    """Read a public key (binary, ASCII-armoured or base64), and return it in base64 for `sys/init`.
+
+    Raises KeyStoreError.
+    """
     try:
         with open(path, "rb") as stream:
             content = stream.read()
@@ -68,9 +71,13 @@ def decrypted(content: bytes, source: str) -> bytes:
     try:
         done = subprocess.run(command, input=content, capture_output=True, timeout=PASSPHRASE_TIMEOUT_S, check=False)
     except FileNotFoundError:
-        raise KeyStoreError(f"{source} is encrypted with PGP, and there is no gpg here to decrypt it: install GnuPG") from None
+        raise KeyStoreError(
+            f"{source} is encrypted with PGP, and there is no gpg here to decrypt it: install GnuPG"
+        ) from None
     except subprocess.TimeoutExpired:
-        raise KeyStoreError(f"{source} was not decrypted in {PASSPHRASE_TIMEOUT_S} s: gpg waited for a passphrase") from None
+        raise KeyStoreError(
+            f"{source} was not decrypted in {PASSPHRASE_TIMEOUT_S} s: gpg waited for a passphrase"
+        ) from None
     if done.returncode != 0:
         reason = "".join(done.stderr.decode("utf-8", "replace").strip().splitlines()[-1:]).replace("gpg: ", "", 1)
         raise KeyStoreError(f"gpg cannot decrypt {source}: {reason}")
@@ -82,7 +89,9 @@ def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> lis
     paths = files(directory, keys)
     os.makedirs(directory, mode=0o700, exist_ok=True)
     for path, share in zip(paths, shares):
-        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600), "w", encoding="ascii") as stream:
+        with os.fdopen(
+            os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600), "w", encoding="ascii"
+        ) as stream:
             stream.write(message(share))
             stream.flush()
             os.fsync(stream.fileno())
@@ -90,7 +99,8 @@ def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> lis
 
 
 def files(directory: str, keys: t.Sequence[str]) -> list[str]:
-    """Return the path in `directory` for each key holder's encrypted key share, named after their PGP key file in `keys`.
+    """Return the path in `directory` for each key holder's encrypted key share, named after their PGP key file in
+    `keys`.
 
     If two names clash, the name of the key's directory is added. If they still clash, they are numbered.
     """
@@ -104,11 +114,15 @@ def files(directory: str, keys: t.Sequence[str]) -> list[str]:
 
 
 def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) -> None:
-    """Raise KeyStoreError if an encrypted key share would overwrite a file in `directory`, or be lost with the container of an AWX job."""
+    """Raise KeyStoreError if an encrypted key share would overwrite a file in `directory`, or be lost with the
+    container of an AWX job.
+    """
     _ephemeral.check(directory, allow_ephemeral)
     for path in files(directory, keys):
         if os.path.lexists(path):
-            raise KeyStoreError(f"{path} already exists, and key shares are never overwritten: move it away; nothing was initialised")
+            raise KeyStoreError(
+                f"{path} already exists, and key shares are never overwritten: move it away; nothing was initialised"
+            )
 
 
 def _unarmoured(content: bytes, kind: str) -> bytes:

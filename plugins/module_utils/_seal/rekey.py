@@ -17,7 +17,13 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    KeyStoreError,
+    RaftError,
+    Refused,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import check_replaceable, replace_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     call,
@@ -32,7 +38,9 @@ BEFORE = "before-rekey-"  # the prefix of files with replaced keys
 
 
 class KeyLocation:
-    """The place where a cluster's unseal keys or recovery keys are stored: a file, or a command that accepts `read` and `store`."""
+    """The place where a cluster's unseal keys or recovery keys are stored: a file, or a command that accepts `read` and
+    `store`.
+    """
 
     def __init__(self, path: str, argv: t.Sequence[str]) -> None:
         self._path, self._argv = path, argv
@@ -52,14 +60,19 @@ class KeyLocation:
             raise KeyStoreError(f"{error}; nothing was changed")
         directory = os.path.dirname(os.path.realpath(self._path))
         if os.path.isdir(directory) and not os.access(directory, os.W_OK):
-            raise KeyStoreError(f"the new key shares could not be stored, since {directory} cannot be written; nothing was changed")
+            raise KeyStoreError(
+                f"the new key shares could not be stored, since {directory} cannot be written; nothing was changed"
+            )
 
     def back_up(self, path: str, content: bytes) -> None:
         """Save keys in the file `path`, which is encrypted if the key file is."""
         _secret_files.write(path, content, like=self._path)
 
     def store(self, content: bytes) -> None:
-        """Replace the content of the key file or key command. Raises KeyStoreError unless the new content reads back unchanged."""
+        """Replace the content of the key file or key command.
+
+        Raises KeyStoreError unless the new content reads back unchanged.
+        """
         if self._argv:
             call(self._argv, "store", content)
         else:
@@ -108,7 +121,9 @@ class Rekey:
         """
         for share in shares:
             try:
-                answer = self.leader.put(f"{self._base}/{'verify' if verify else 'update'}", {"key": share, "nonce": nonce}).data
+                answer = self.leader.put(
+                    f"{self._base}/{'verify' if verify else 'update'}", {"key": share, "nonce": nonce}
+                ).data
             except Forbidden:
                 raise
             except ApiError as exc:
@@ -118,7 +133,10 @@ class Rekey:
         raise Refused(f"for the rekey, the cluster needs more key shares than the {len(shares)} given")
 
     def takes(self, shares: t.Sequence[str]) -> bool:
-        """Return whether the cluster accepts these keys. The test starts a rekey, and cancels it before it takes effect."""
+        """Return whether the cluster accepts these keys.
+
+        The test starts a rekey, and cancels it before it takes effect.
+        """
         nonce = self.begin({"secret_shares": 1, "secret_threshold": 1, "require_verification": True})
         try:
             self.give(shares, nonce)
@@ -133,13 +151,19 @@ class Rekey:
 
 
 def rekey(
-    job: Rekey, kept: KeyLocation, place: str, wish: t.Mapping[str, t.Any], force: bool = False, earlier: t.Sequence[str] = ()
+    job: Rekey,
+    kept: KeyLocation,
+    place: str,
+    wish: t.Mapping[str, t.Any],
+    force: bool = False,
+    earlier: t.Sequence[str] = (),
 ) -> tuple[dict[str, t.Any], str]:
     """Replace the cluster's unseal keys or recovery keys.
 
     Return the server's response with the new keys, and the path of the backup of the old keys in the directory `place`.
 
-    - `wish`: the request body. With PGP keys, the new keys take effect immediately, because only their holders could verify them.
+    - `wish`: the request body. With PGP keys, the new keys take effect immediately, because only their holders could
+      verify them.
     - `force`: also cancel someone else's rekey. A rekey from an interrupted run is always cancelled and redone.
     - `earlier`: other directories where an interrupted run may have saved the old keys.
 
@@ -151,13 +175,14 @@ def rekey(
     if not _plain(kept.read()):
         what = "recovery" if job.automatic else "unseal"
         raise KeyStoreError(
-            f"{kept.place} has no {what} keys that can be used: they are missing, or encrypted for their key holders; nothing was changed"
+            f"{kept.place} has no {what} keys that can be used: they are missing, or encrypted for their key holders; "
+            "nothing was changed"
         )
     other = job.under_way()
     if other and not force and not any(path.endswith(f"-{other[:8]}.keys.json") for path in saved):
         raise Refused(
-            "someone else has a rekey of this cluster in progress; nothing was changed. Let them finish, or cancel their attempt with "
-            "force (in the playbook: holdfast_force=true)"
+            "someone else has a rekey of this cluster in progress; nothing was changed. Let them finish, or cancel "
+            "their attempt with force (in the playbook: holdfast_force=true)"
         )
     if other:
         job.cancel(other)
@@ -172,7 +197,9 @@ def rekey(
     except RaftError:
         _forget(job, nonce, before)
         raise
-    new = replace_shares(content, [base64.b64decode(share) for share in answer["keys_base64"]], wish["secret_threshold"])
+    new = replace_shares(
+        content, [base64.b64decode(share) for share in answer["keys_base64"]], wish["secret_threshold"]
+    )
     try:
         kept.store(new)
         if verified:
@@ -180,8 +207,9 @@ def rekey(
     except RaftError as exc:
         if not verified:
             raise KeyStoreError(
-                f"the cluster has new shares, but they could not be stored: {exc}. The server has a backup, which only the key holders "
-                "can decrypt: retrieve it immediately with operator rotate-keys -backup-retrieve, or operator rekey on Vault"
+                f"the cluster has new shares, but they could not be stored: {exc}. The server has a backup, which only "
+                "the key holders can decrypt: retrieve it immediately with operator rotate-keys -backup-retrieve, or "
+                "operator rekey on Vault"
             ) from exc
         _undo(job, kept, content, new, before, exc)
     return answer, before
@@ -200,8 +228,9 @@ def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
         if job.takes(_plain(before)):
             return before
     raise Refused(
-        f"the cluster does not accept the key shares in {kept.place}: they are too few, or another cluster's; nothing was changed. If a "
-        "rekey with PGP keys was interrupted, retrieve the new shares from the server: operator rotate-keys -backup-retrieve"
+        f"the cluster does not accept the key shares in {kept.place}: they are too few, or another cluster's; nothing "
+        "was changed. If a rekey with PGP keys was interrupted, retrieve the new shares from the server: operator "
+        "rotate-keys -backup-retrieve"
     )
 
 
@@ -221,8 +250,8 @@ def _forget(job: Rekey, nonce: str, before: str) -> None:
 def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, cause: RaftError) -> None:
     """Recover from a rekey whose new keys could not be stored or verified.
 
-    Return normally if the cluster uses the new keys anyway. Otherwise write the old keys back to the key file or command, and raise
-    RaftError.
+    Return normally if the cluster uses the new keys anyway. Otherwise write the old keys back to the key file or
+    command, and raise RaftError.
     """
     try:
         if nonce := job.under_way():
@@ -231,11 +260,13 @@ def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, ca
             return
     except RaftError as exc:
         raise KeyStoreError(
-            f"{cause}. It is not known which shares are valid now ({exc}): the new ones are in {kept.place}, the old ones in {before}. "
-            "Keep both, and run this again when the cluster has a leader"
+            f"{cause}. It is not known which shares are valid now ({exc}): the new ones are in {kept.place}, the old "
+            f"ones in {before}. Keep both, and run this again when the cluster has a leader"
         ) from exc
     try:
         kept.store(old)
     except RaftError as exc:
-        raise KeyStoreError(f"{cause}. The old shares are still valid, but their only copy is in {before}, because {exc}") from exc
+        raise KeyStoreError(
+            f"{cause}. The old shares are still valid, but their only copy is in {before}, because {exc}"
+        ) from exc
     raise cause

@@ -33,7 +33,9 @@ OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unsea
 
 
 def opens_by_restart(node: Node) -> bool:
-    """Return whether `node` is initialised and uses auto-unseal, so that it unseals itself at startup and takes no keys."""
+    """Return whether `node` is initialised and uses auto-unseal, so that it unseals itself at startup and takes no
+    keys.
+    """
     return node.initialized and not takes_shares(node)
 
 
@@ -53,8 +55,8 @@ def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
 def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool = True) -> Node:
     """Unseal one server, unless it is already unsealed, and return its state.
 
-    Progress from another client is reset first. The result is polled for, because a joining server stays sealed until it has the
-    cluster's data. Raises SharesRefused if the keys are rejected, and TimedOut if the server stays sealed.
+    Progress from another client is reset first. The result is polled for, because a joining server stays sealed until
+    it has the cluster's data. Raises SharesRefused if the keys are rejected, and TimedOut if the server stays sealed.
     """
     node = read_node(client)
     if not node.initialized:
@@ -68,20 +70,29 @@ def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool =
         lambda now: not now.sealed,
         f"{node.url} to be unsealed",
         tolerate=(Unreachable, ApiError),
-        describe=lambda now: f"sealed, {now.progress} of {now.threshold} shares" if takes_shares(now) else now.seal_warning or "sealed",
+        describe=lambda now: (
+            f"sealed, {now.progress} of {now.threshold} shares" if takes_shares(now) else now.seal_warning or "sealed"
+        ),
     )
 
 
 def submit(client: Client, node: Node, shares: t.Sequence[str]) -> None:
-    """Reset any unseal progress and submit the keys that `node` needs, without waiting. Raises the same errors as `unseal`."""
+    """Reset any unseal progress and submit the keys that `node` needs, without waiting.
+
+    Raises the same errors as `unseal`.
+    """
     add(client, node, needed(node, shares), afresh=bool(node.progress))
 
 
 def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = False) -> None:
-    """Submit keys to `node`, on top of its progress or, with `afresh`, after a reset. Raises the same errors as `unseal`."""
+    """Submit keys to `node`, on top of its progress or, with `afresh`, after a reset.
+
+    Raises the same errors as `unseal`.
+    """
     if not all(map(share_bytes, shares)):
         raise KeyStoreError(
-            f"{node.url} got no unseal keys: those given are encrypted or damaged. Each must be a single word in hexadecimal or base64"
+            f"{node.url} got no unseal keys: those given are encrypted or damaged. Each must be a single word in "
+            "hexadecimal or base64"
         )
     if afresh:
         client.put("sys/unseal", {"reset": True})
@@ -106,8 +117,9 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
                     url=exc.url,
                 ) from exc
             raise ApiError(
-                f"{node.url} accepted the unseal keys but could not be unsealed: {'; '.join(exc.errors) or exc.status}; look at the log "
-                "of that server, remove the cause, and run again",
+                f"{node.url} accepted the unseal keys but could not be unsealed: "
+                f"{'; '.join(exc.errors) or exc.status}; look at the log of that server, remove the cause, and run "
+                "again",
                 exc.status,
                 exc.url,
                 exc.errors,

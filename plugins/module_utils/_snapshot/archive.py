@@ -4,8 +4,8 @@
 
 """Verification of snapshot files from Vault, OpenBao and holdfast.
 
-A snapshot is a gzipped tar with exactly four members: `meta.json`, `state.bin`, `SHA256SUMS` and `SHA256SUMS.sealed`. Only the cluster
-can decrypt the sealed checksums, but their presence proves that the writer finished.
+A snapshot is a gzipped tar with exactly four members: `meta.json`, `state.bin`, `SHA256SUMS` and `SHA256SUMS.sealed`.
+Only the cluster can decrypt the sealed checksums, but their presence proves that the writer finished.
 """
 
 from __future__ import annotations
@@ -45,7 +45,8 @@ UNPACK = {
 class Archive:
     """The metadata of a complete snapshot.
 
-    `state_sha256` is the hash of `state.bin`, so equal states have equal hashes. `made` is the Unix time of creation, or 0 if unknown.
+    `state_sha256` is the hash of `state.bin`, so equal states have equal hashes. `made` is the Unix time of creation,
+    or 0 if unknown.
     """
 
     index: int
@@ -57,7 +58,9 @@ class Archive:
 
 
 def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archive:
-    """Verify a whole snapshot and return its metadata. Raises ArchiveError if a member is missing, unexpected or corrupt.
+    """Verify a whole snapshot and return its metadata.
+
+    Raises ArchiveError if a member is missing, unexpected or corrupt.
 
     `on_state` receives each chunk of `state.bin`, before the archive is known to be intact.
     """
@@ -70,7 +73,8 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
                 for member in tar:
                     if member.name not in MEMBERS or member.name in hashes or not member.isfile():
                         raise ArchiveError(
-                            f"{path} is not a snapshot: unexpected member {member.name!r}. {_unpack_advice(path, member.name)}"
+                            f"{path} is not a snapshot: unexpected member {member.name!r}. "
+                            f"{_unpack_advice(path, member.name)}"
                         )
                     if member.name == "state.bin":
                         size, made = member.size, int(member.mtime)
@@ -78,7 +82,9 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
             while stream.read(CHUNK):
                 pass  # gzip verifies its length and checksum only at the end
     except (EOFError, OSError, tarfile.TarError, zlib.error) as exc:
-        raise ArchiveError(_repacked(path) or f"{path} is not a complete snapshot: {exc}; use another copy or snapshot") from exc
+        raise ArchiveError(
+            _repacked(path) or f"{path} is not a complete snapshot: {exc}; use another copy or snapshot"
+        ) from exc
     missing = [name for name in MEMBERS if name not in hashes or (name != "state.bin" and not small[name])]
     if missing:
         raise ArchiveError(f"{path} is not a complete snapshot: {', '.join(missing)} missing")
@@ -89,12 +95,20 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
 def _unpack_advice(path: str, member: str) -> str:
     """Return advice for an archive with the unexpected member `member`."""
     if member == "." or os.path.basename(member) in MEMBERS:
-        return f"If you packed it yourself, run this in the directory with its four files: tar -czf NEW {' '.join(MEMBERS)}"
+        return (
+            "If you packed it yourself, run this in the directory with its four files: tar -czf NEW "
+            f"{' '.join(MEMBERS)}"
+        )
     return f"If that member is the snapshot, unpack it: tar -xf {quote(path)}"
 
 
-def _unwrap_gzip(layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MAX_GZIP_LAYERS) -> tuple[t.BinaryIO, int, bytes]:
-    """Open up to `most` nested gzip layers. Return the rewound inner stream, the number of layers and the first block."""
+def _unwrap_gzip(
+    layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MAX_GZIP_LAYERS
+) -> tuple[t.BinaryIO, int, bytes]:
+    """Open up to `most` nested gzip layers.
+
+    Return the rewound inner stream, the number of layers and the first block.
+    """
     layers = 0
     head = layer.read(tarfile.BLOCKSIZE)
     while head.startswith(GZIP) and layers < most:
@@ -107,7 +121,9 @@ def _unwrap_gzip(layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MAX
 
 @contextlib.contextmanager
 def as_saved(path: str) -> t.Iterator[str]:
-    """Yield `path`, or a temporary copy in the servers' format if the snapshot was gzipped again or unpacked to a tar."""
+    """Yield `path`, or a temporary copy in the servers' format if the snapshot was gzipped again or unpacked to a
+    tar.
+    """
     with contextlib.ExitStack() as stack:
         yield _copied(path, stack) or path
 
@@ -121,7 +137,8 @@ def temporary_copy(path: str) -> t.IO[bytes]:
 def _copied(path: str, stack: contextlib.ExitStack) -> str:
     """Convert a snapshot that was gzipped again, or decompressed, back to the format that servers write.
 
-    Return the temporary copy's path. Return "" if no copy is needed or possible. The copy is deleted when `stack` closes.
+    Return the temporary copy's path. Return "" if no copy is needed or possible. The copy is deleted when `stack`
+    closes.
     """
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as reading:
@@ -132,7 +149,9 @@ def _copied(path: str, stack: contextlib.ExitStack) -> str:
             source = _unwrap_gzip(packed, reading, max(0, layers - 1))[0]
             copy = stack.enter_context(temporary_copy(path))
             left = MAX_EXPANSION * (os.path.getsize(path) + CHUNK)
-            with contextlib.nullcontext(copy) if layers else gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1) as target:
+            with (
+                contextlib.nullcontext(copy) if layers else gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1)
+            ) as target:
                 while (block := source.read(CHUNK)) and left > 0:
                     target.write(block)
                     left -= len(block)
@@ -143,7 +162,9 @@ def _copied(path: str, stack: contextlib.ExitStack) -> str:
 
 
 def _repacked(path: str) -> str:
-    """Return advice for a snapshot that was compressed again or unpacked after it was saved, or "" for any other file."""
+    """Return advice for a snapshot that was compressed again or unpacked after it was saved, or "" for any other
+    file.
+    """
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as stack:
             _layer, layers, head = _unwrap_gzip(packed, stack)
@@ -152,7 +173,10 @@ def _repacked(path: str) -> str:
     source, wanted = quote(path), quote(f"{path}.snap")
     whole = head[257:262] == b"ustar"
     if whole and not layers:
-        return f"{path} is a snapshot that was unpacked after it was saved. Pack it again: gzip -c {source} > {wanted}, and give that file"
+        return (
+            f"{path} is a snapshot that was unpacked after it was saved. Pack it again: gzip -c {source} > {wanted}, "
+            "and give that file"
+        )
     steps = ["gzip -dc"] * (layers - whole) + [command for magic, command in UNPACK.items() if head.startswith(magic)]
     if not steps or not (whole or head.startswith(tuple(UNPACK))):
         return ""
@@ -209,10 +233,14 @@ class StateScanner:
             self._member.size = max(0, self._member.size - len(part))
 
 
-def _digest(tar: tarfile.TarFile, member: tarfile.TarInfo, on_state: t.Callable[[bytes], None] | None) -> tuple[str, bytes]:
+def _digest(
+    tar: tarfile.TarFile, member: tarfile.TarInfo, on_state: t.Callable[[bytes], None] | None
+) -> tuple[str, bytes]:
     """Return a member's hash and its content. The content of `state.bin` goes to `on_state` instead."""
     if member.name != "state.bin" and member.size > SMALL:
-        raise ArchiveError(f"the snapshot's {member.name} is larger than {SMALL} bytes, which it never is in a valid snapshot")
+        raise ArchiveError(
+            f"the snapshot's {member.name} is larger than {SMALL} bytes, which it never is in a valid snapshot"
+        )
     source = tar.extractfile(member)
     digest, kept = hashlib.sha256(), b""
     while source is not None:

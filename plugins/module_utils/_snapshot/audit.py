@@ -15,22 +15,30 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import OPE
 
 DECLARED = "audit-config"  # The field `table` of a stored device that came from a block.
 LIKELY_CAUSE = (
-    "If the servers are unsealed but none leads, an audit device is the likely cause, and their logs say 'post-unseal setup failed'. "
-    "If that line names a device in the configuration, remove its audit block on every server, restart them, and unseal them with the "
-    "snapshot's keys. Then run this restore again, and build, which says what holdfast_audit needs. If it says 'failed to setup audit "
-    "table', let the servers write the snapshot's audit log (under systemd, with ReadWritePaths)"
+    "If the servers are unsealed but none leads, an audit device is the likely cause, and their logs say 'post-unseal "
+    "setup failed'. If that line names a device in the configuration, remove its audit block on every server, restart "
+    "them, and unseal them with the snapshot's keys. Then run this restore again, and build, which says what "
+    "holdfast_audit needs. If it says 'failed to setup audit table', let the servers write the snapshot's audit log "
+    "(under systemd, with ReadWritePaths)"
 )
 
 
-def compare(path: str, stored: t.Sequence[t.Mapping[str, t.Any]], wanted: t.Sequence[Device], product: Product) -> list[str]:
-    """Raise Refused if the servers could not lead with the devices `stored` in the snapshot at `path`. Otherwise return warnings."""
+def compare(
+    path: str, stored: t.Sequence[t.Mapping[str, t.Any]], wanted: t.Sequence[Device], product: Product
+) -> list[str]:
+    """Raise Refused if the servers could not lead with the devices `stored` in the snapshot at `path`.
+
+    Otherwise return warnings.
+    """
     table = {entry["path"]: entry for entry in stored}
     declared = [name for name, entry in table.items() if entry.get("table") == DECLARED]
     blocks = {f"{device.path}/": device for device in wanted if device.declare and product.declares_audit}
-    if faults := [fault for device in blocks.values() if product == OPENBAO and (fault := _audit.clash(device, table, declared))]:
+    if faults := [
+        fault for device in blocks.values() if product == OPENBAO and (fault := _audit.clash(device, table, declared))
+    ]:
         raise Refused(
-            f"No server could become the leader after a restore of {path}. In that snapshot, {'. Also, '.join(faults)}. Run the playbook "
-            "build after that change, and restore again. Nothing was sent"
+            f"No server could become the leader after a restore of {path}. In that snapshot, "
+            f"{'. Also, '.join(faults)}. Run the playbook build after that change, and restore again. Nothing was sent"
         )
     warnings = [
         f"the audit device {device.path}/ is not in the snapshot, so it logs nothing after the restore: "
@@ -44,9 +52,11 @@ def compare(path: str, stored: t.Sequence[t.Mapping[str, t.Any]], wanted: t.Sequ
         directory = Device.listed(name, entry).directory
         if name in declared and name not in blocks:
             warnings.append(
-                f"the snapshot's audit device {name} is removed, because the servers do not declare it. To keep it, add "
-                f"{_audit.entry(name, entry)} to holdfast_audit, and run the playbook build"
+                f"the snapshot's audit device {name} is removed, because the servers do not declare it. To keep it, "
+                f"add {_audit.entry(name, entry)} to holdfast_audit, and run the playbook build"
             )
         elif name not in blocks and directory and directory not in directories:
-            warnings.append(f"the snapshot's audit device {name} logs to {directory}. Every server must be able to write there")
+            warnings.append(
+                f"the snapshot's audit device {name} logs to {directory}. Every server must be able to write there"
+            )
     return warnings

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Conversion of a snapshot for another product, with the command `holdfast operator raft snapshot convert`. See decision 36."""
+"""Conversion of a snapshot for another product, with the command `holdfast operator raft snapshot convert`.
+
+See decision 36.
+"""
 
 from __future__ import annotations
 
@@ -17,13 +20,18 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file, seal_key_from_file, token_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
+    from_file,
+    seal_key_from_file,
+    token_in,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 Report = t.Dict[str, t.Any]
 SHOWN_LOGINS, SHOWN_NAMES = 20, 10
-CONSENT = re.compile(r"; name each (with|in) \S+ to accept that")  # It ends a refusal that only needs the operator's consent.
+# It ends a refusal that only needs the operator's consent.
+CONSENT = re.compile(r"; name each (with|in) \S+ to accept that")
 SPEC: _module.Spec = {
     "leave_behind": {"type": "list", "elements": "str", "default": []},
     "converter": {"type": "path"},
@@ -42,25 +50,42 @@ class Converter:
     secrets: t.Mapping[str, t.Any] = dataclasses.field(repr=False)
 
     @classmethod
-    def of(cls, module: AnsibleModule, contents: SnapshotContents, target: Product, tokens: t.Sequence[str | None]) -> Converter:
-        """Collect the converter's input from a module's options. `tokens` and the key file's root token stay valid in the result."""
+    def of(
+        cls, module: AnsibleModule, contents: SnapshotContents, target: Product, tokens: t.Sequence[str | None]
+    ) -> Converter:
+        """Collect the converter's input from a module's options.
+
+        `tokens` and the key file's root token stay valid in the result.
+        """
         params, shares = module.params, _module.shares_of(module)
         stored = token_in(from_file(params["shares_file"])) if params["shares_file"] else None
         kept = [token for token in dict.fromkeys([*tokens, stored]) if token and token not in shares]
         _module.mask(module, kept)
-        opening = {"keys_base64": contents.prove(shares)} if contents.seal_type == "shamir" else {"seal": _seal(params, contents)}
+        opening = (
+            {"keys_base64": contents.prove(shares)}
+            if contents.seal_type == "shamir"
+            else {"seal": _seal(params, contents)}
+        )
         if not params["converter"]:
             # On the controller, the action plugin installs the program and runs the module again.
-            raise Refused(f"converting {contents.path} needs the program holdfast. Name it with the option converter", needs_converter=True)
+            raise Refused(
+                f"converting {contents.path} needs the program holdfast. Name it with the option converter",
+                needs_converter=True,
+            )
         return cls(params["converter"], target, params["leave_behind"], {**opening, "tokens": kept})
 
     def run(self, source: str, dest: str = "") -> Report:
-        """Convert `source` to `dest`, or only examine it without `dest`. Return the report, which may contain refusals."""
+        """Convert `source` to `dest`, or only examine it without `dest`.
+
+        Return the report, which may contain refusals.
+        """
         command = [self.program, "operator", "raft", "snapshot", "convert", f"--to={self.target.word}", "--format=json"]
         command += [f"--leave-behind={name}" for name in self.leave_behind]
         command += [source, dest] if dest else ["--dry-run", source]
         try:
-            done = subprocess.run(command, input=json.dumps(self.secrets), capture_output=True, text=True, errors="replace", check=False)
+            done = subprocess.run(
+                command, input=json.dumps(self.secrets), capture_output=True, text=True, errors="replace", check=False
+            )
         except OSError as exc:
             raise RaftError(f"the converter {self.program} cannot be started: {exc.strerror}") from exc
         try:
@@ -78,18 +103,27 @@ def _seal(params: t.Mapping[str, t.Any], contents: SnapshotContents) -> dict[str
     kind, blocks = contents.seal_type, json.loads(params["seal"] or "{}")
     block = dict(blocks.get(kind) or {})
     if kind == "static" and params["seal_key_file"] and not block.get("current_key"):
-        block = {"current_key": seal_key_from_file(params["seal_key_file"]).hex(), "current_key_id": contents.seal_key_id}
+        block = {
+            "current_key": seal_key_from_file(params["seal_key_file"]).hex(),
+            "current_key_id": contents.seal_key_id,
+        }
     if not block:
         raise Refused(
-            f"converting {contents.path} needs the settings of its seal {kind}. Give them with seal (in playbooks: holdfast_seal)"
+            f"converting {contents.path} needs the settings of its seal {kind}. Give them with seal (in playbooks: "
+            "holdfast_seal)"
         )
     return {kind: block}
 
 
 def describe(report: Report) -> list[str]:
     """Return the lines that tell an operator what moves, what stays behind and who must log in again."""
-    logins = [f"must log in again: {login['kind']} {login['name']} ({login['reason']})" for login in report.get("log_in_again") or ()]
-    moves = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in (report.get("moves") or {}).items() if count)
+    logins = [
+        f"must log in again: {login['kind']} {login['name']} ({login['reason']})"
+        for login in report.get("log_in_again") or ()
+    ]
+    moves = ", ".join(
+        f"{count} {name.replace('_', ' ')}" for name, count in (report.get("moves") or {}).items() if count
+    )
     kept = report.get("kept_tokens")
     return [
         *([f"moves: {moves}"] if moves else []),
@@ -116,7 +150,7 @@ def refusal(report: Report) -> str:
             else f"holdfast_leave_behind={','.join(names)}"
         )
         refusals.append(
-            f"The move would lose or change {shortened(missing, SHOWN_NAMES)}. Name each one that you accept in leave_behind (in the "
-            f"playbooks: {setting})"
+            f"The move would lose or change {shortened(missing, SHOWN_NAMES)}. Name each one that you accept in "
+            f"leave_behind (in the playbooks: {setting})"
         )
     return ". ".join(refusals)

@@ -4,8 +4,9 @@
 
 """A copy of a snapshot that does not lead to its cluster's leader.
 
-After a restore, a Vault standby contacts the holder of the snapshot's leader lock. If that server still leads another cluster, it replies
-that the standby is no member. The standby then marks itself as removed, and can never be unsealed again.
+After a restore, a Vault standby contacts the holder of the snapshot's leader lock. If that server still leads another
+cluster, it replies that the standby is no member. The standby then marks itself as removed, and can never be unsealed
+again.
 """
 
 from __future__ import annotations
@@ -21,28 +22,33 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Archi
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import LEADER_LOCK, records
 
-# The start of the lock's record. The length of the holder's ID follows in one byte, and then the ID, which is not encrypted.
+# The start of the lock's record. The length of the holder's ID follows in one byte, and then the ID, which is not
+# encrypted.
 LOCK_RECORD = b"\x0a%c%b\x12" % (len(LEADER_LOCK), LEADER_LOCK)
 
 
 @contextlib.contextmanager
 def cleared(path: str) -> t.Iterator[str]:
-    """Yield a temporary copy of a verified snapshot, in which no server holds the lock. Raise ArchiveError if it cannot be written.
+    """Yield a temporary copy of a verified snapshot, in which no server holds the lock.
+
+    Raise ArchiveError if it cannot be written.
 
     The copy's sealed checksums are outdated, so only the endpoint `snapshot-force` accepts it.
     """
     with contextlib.ExitStack() as stack:
         try:
             copy = stack.enter_context(archive.temporary_copy(path))
-            with tarfile.open(path, "r|gz") as source, gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1) as target:
+            with tarfile.open(path, "r|gz") as source, gzip.GzipFile(
+                fileobj=copy, mode="wb", compresslevel=1
+            ) as target:
                 _copy(source, target)
             copy.flush()
         except (EOFError, OSError, tarfile.TarError, zlib.error) as exc:
             with contextlib.suppress(OSError):
                 stack.close()  # Closing writes the rest of the buffer, which fails again on a full disk.
             raise ArchiveError(
-                f"Vault needs a temporary copy of {path}, which could not be made ({exc}); nothing was changed. Free some space in that "
-                "file's directory, and restore again"
+                f"Vault needs a temporary copy of {path}, which could not be made ({exc}); nothing was changed. Free "
+                "some space in that file's directory, and restore again"
             ) from exc
         yield copy.name
 

@@ -13,26 +13,55 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 UNREADABLE = (
-    "it cannot be read: it has the form postgres://user:password@host:5432/name?sslmode=verify-full, with %40 for an @ in the password, "
-    "%2F for a slash and %3A for a colon, or is made of words such as host=... password=..."
+    "it cannot be read: it has the form postgres://user:password@host:5432/name?sslmode=verify-full, with %40 for an @ "
+    "in the password, %2F for a slash and %3A for a colon, or is made of words such as host=... password=..."
 )
 _WORD = re.compile(r"\s*(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|(?:[^\s'\\]|\\.)*)(?=\s|$)", re.DOTALL)
 # A parameter's variable is normally PG plus its name without underscores. These are the exceptions.
 _NAMES = {"dbname": "PGDATABASE", "application_name": "PGAPPNAME", "connect_timeout": "PGCONNECT_TIMEOUT"}
-# fmt: off
 _KNOWN = {
-    "host", "hostaddr", "port", "user", "password", "passfile", "service", "options", "client_encoding", "target_session_attrs",
-    "load_balance_hosts", "channel_binding", "require_auth", "requirepeer", "sslmode", "sslnegotiation", "sslcompression", "sslcert",
-    "sslkey", "sslcertmode", "sslrootcert", "sslcrl", "sslcrldir", "sslsni", "ssl_min_protocol_version", "ssl_max_protocol_version",
-    "min_protocol_version", "max_protocol_version", "gssencmode", "gsslib", "gssdelegation", "krbsrvname",
+    "host",
+    "hostaddr",
+    "port",
+    "user",
+    "password",
+    "passfile",
+    "service",
+    "options",
+    "client_encoding",
+    "target_session_attrs",
+    "load_balance_hosts",
+    "channel_binding",
+    "require_auth",
+    "requirepeer",
+    "sslmode",
+    "sslnegotiation",
+    "sslcompression",
+    "sslcert",
+    "sslkey",
+    "sslcertmode",
+    "sslrootcert",
+    "sslcrl",
+    "sslcrldir",
+    "sslsni",
+    "ssl_min_protocol_version",
+    "ssl_max_protocol_version",
+    "min_protocol_version",
+    "max_protocol_version",
+    "gssencmode",
+    "gsslib",
+    "gssdelegation",
+    "krbsrvname",
 }
-# fmt: on
 # Parameters without a variable, such as keepalive settings. A dump does not need them.
 _LEFT_OUT = re.compile(r"keepalives.*|tcp_user_timeout|fallback_application_name")
 
 
 def environment_of(url: str) -> dict[str, str]:
-    """Return the `PG*` variables that are equivalent to `url`. Raises RaftError, whose message contains none of its values."""
+    """Return the `PG*` variables that are equivalent to `url`.
+
+    Raises RaftError, whose message contains none of its values.
+    """
     if re.search(r"[\r\n\0]", url):  # it must fit on one line of an environment file
         raise RaftError("the connection URL must be one line of text")
     given = _of_uri(url) if re.match(r"postgres(ql)?://", url) else _of_words(url)
@@ -42,7 +71,9 @@ def environment_of(url: str) -> dict[str, str]:
             found[variable(name)] = value
         elif not _LEFT_OUT.fullmatch(name):
             raise RaftError(
-                f"the parameter {name} is not known, or has no equivalent environment variable" if name.isidentifier() else UNREADABLE
+                f"the parameter {name} is not known, or has no equivalent environment variable"
+                if name.isidentifier()
+                else UNREADABLE
             )
     return found
 
@@ -53,7 +84,10 @@ def variable(name: str) -> str:
 
 
 def with_tls(variables: t.Mapping[str, str]) -> dict[str, str]:
-    """Return `variables` with TLS required, unless they set a mode or use a Unix socket. The server has the same default."""
+    """Return `variables` with TLS required, unless they set a mode or use a Unix socket.
+
+    The server has the same default.
+    """
     hosts = [host for name in ("PGHOST", "PGHOSTADDR") for host in variables.get(name, "").split(",") if host]
     found = dict(variables)
     if "PGSSLMODE" not in found and any(not host.startswith(("/", "@")) for host in hosts):

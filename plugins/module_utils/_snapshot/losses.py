@@ -4,7 +4,8 @@
 
 """The revocations, CAs and transit key versions that a restore undoes. This module does no I/O.
 
-The names of records show revocations and new keys. Versions, revoked issuers and the paths of mounts need the unseal keys.
+The names of records show revocations and new keys. Versions, revoked issuers and the paths of mounts need the unseal
+keys.
 """
 
 from __future__ import annotations
@@ -26,19 +27,24 @@ RECORD = re.compile(
 )
 MAX_NAMES = 50  # In a message.
 UNKNOWN = (
-    "it is unknown which revocations of certificates and which transit key versions the restore undoes, because {}. If you use PKI or "
-    "transit, repeat the revocations since then, and expect newer ciphertexts not to decrypt"
+    "it is unknown which revocations of certificates and which transit key versions the restore undoes, because {}. If "
+    "you use PKI or transit, repeat the revocations since then, and expect newer ciphertexts not to decrypt"
 )
 
 
 class KeyRecords(SnapshotContents):
-    """The records of PKI, SSH and transit mounts in one state. `mounts` has their storage keys by mount UUID, kind and name."""
+    """The records of PKI, SSH and transit mounts in one state.
+
+    `mounts` has their storage keys by mount UUID, kind and name.
+    """
 
     folders = (b"core/", b"logical/", b"namespaces/")
 
     def __init__(self, path: str) -> None:
         super().__init__(path)
-        self.mounts: dict[str, dict[str, dict[str, bytes]]] = collections.defaultdict(lambda: collections.defaultdict(dict))
+        self.mounts: dict[str, dict[str, dict[str, bytes]]] = collections.defaultdict(
+            lambda: collections.defaultdict(dict)
+        )
         self._keyring: dict[bytes, bytes] = {}
 
     def _keeps(self, key: bytes) -> bool:
@@ -71,7 +77,9 @@ class KeyRecords(SnapshotContents):
     def table(self) -> dict[str, t.Mapping[str, t.Any]]:
         """Return the mounts that can be read, by UUID."""
         records = [self.read(key) for key in self._values if MOUNT_TABLE.fullmatch(key)]
-        return {entry["uuid"]: entry for record in records for entry in record.get("entries") or [record] if "uuid" in entry}
+        return {
+            entry["uuid"]: entry for record in records for entry in record.get("entries") or [record] if "uuid" in entry
+        }
 
 
 @dataclasses.dataclass
@@ -105,19 +113,26 @@ def compare(present: KeyRecords, restored: KeyRecords) -> Losses:
         losses.add(
             f"undoes revocations in {path}",
             serials,
-            "Write each serial_number to the mount's path revoke again, or the certificate itself if it is newer than the snapshot",
+            "Write each serial_number to the mount's path revoke again, or the certificate itself if it is newer than "
+            "the snapshot",
         )
         losses.add(
             f"undoes changes of CAs in {path}",
-            [text for name, key in {**records["config/issuer"], **records["config"]}.items() for text in _ca(name, key, present, restored)],
-            "Revoke such an issuer again. Replace a lost CA, or restore the state from before this restore to get it back",
+            [
+                text
+                for name, key in {**records["config/issuer"], **records["config"]}.items()
+                for text in _ca(name, key, present, restored)
+            ],
+            "Revoke such an issuer again. Replace a lost CA, or restore the state from before this restore to get it "
+            "back",
         )
-        keys = {name: key for name, key in records["policy"].items() if mount or name in records["archive"]}  # KV may have such a folder.
+        # KV may have such a folder.
+        keys = {name: key for name, key in records["policy"].items() if mount or name in records["archive"]}
         losses.add(
             f"undoes changes of transit keys in {path}",
             [text for name, key in keys.items() for text in _transit_key(name, key, present, restored)],
-            "Only the state from before this restore can decrypt what a lost version has encrypted, so keep a snapshot of it. A new "
-            "rotation gives the same number to another key",
+            "Only the state from before this restore can decrypt what a lost version has encrypted, so keep a "
+            "snapshot of it. A new rotation gives the same number to another key",
         )
     return losses
 
@@ -144,7 +159,9 @@ def _transit_key(name: str, key: bytes, present: KeyRecords, restored: KeyRecord
         return
     now, then = present.read(key), restored.read(key)
     versions, earlier = now.get("keys") or {}, then.get("keys") or {}
-    is_replaced = any(versions[number].get("hmac_key") != earlier[number].get("hmac_key") for number in versions if number in earlier)
+    is_replaced = any(
+        versions[number].get("hmac_key") != earlier[number].get("hmac_key") for number in versions if number in earlier
+    )
     if is_replaced or not restored.encrypted(key) or 0 < now.get("latest_version", 0) < then.get("latest_version", 0):
         yield f"{name} loses all versions"
     elif not (now and then):

@@ -2,10 +2,11 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Inspection of a snapshot's state: which product wrote it, how many unseal keys it needs, and whether given keys decrypt it.
+"""Inspection of a snapshot's state: which product wrote it, how many unseal keys it needs, and whether given keys
+decrypt it.
 
-`state.bin` is a sequence of records. Each is a varint length followed by the protobuf `{string key = 1; bytes value = 2; bool seal_wrap =
-3}`. Keys are plaintext. Values are encrypted, except for `core/seal-config`.
+`state.bin` is a sequence of records. Each is a varint length followed by the protobuf `{string key = 1; bytes value =
+2; bool seal_wrap = 3}`. Keys are plaintext. Values are encrypted, except for `core/seal-config`.
 """
 
 from __future__ import annotations
@@ -23,7 +24,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 
 SEAL_CONFIG = b"core/seal-config"
 ROOT_KEY = b"core/hsm/barrier-unseal-keys"
-# Written once at initialisation, so its ciphertext is the same in all snapshots of a cluster and unique to that cluster.
+# Written once at initialisation, so its ciphertext is the same in all snapshots of a cluster and unique to that
+# cluster.
 ORIGIN = b"core/cluster/local/info"
 RECOVERY_KEY = b"core/recovery-key"  # The secret that the recovery keys are shares of, encrypted by the seal.
 KEYRING = b"core/keyring"
@@ -52,7 +54,10 @@ class SnapshotContents:
         self._legible = True
 
     def feed(self, piece: bytes) -> None:
-        """Parse the next chunk of `state.bin`, which may have any size. Raises ArchiveError if it is not a valid sequence of records."""
+        """Parse the next chunk of `state.bin`, which may have any size.
+
+        Raises ArchiveError if it is not a valid sequence of records.
+        """
         data = self._rest + piece
         position = 0
         while True:
@@ -90,7 +95,9 @@ class SnapshotContents:
 
     @property
     def product(self) -> Product | None:
-        """Return the product that wrote the snapshot, judging by the names of its storage keys, or None if they do not show that."""
+        """Return the product that wrote the snapshot, judging by the names of its storage keys, or None if they do not
+        show that.
+        """
         if self._names.intersection(WHOLE_TABLES):
             return VAULT
         if not any(name.startswith(b"core/mounts/") for name in self._names):
@@ -109,7 +116,9 @@ class SnapshotContents:
 
     @property
     def provable(self) -> bool:
-        """Return whether the snapshot has the seal configuration and the encrypted root key, which are needed to test unseal keys on it."""
+        """Return whether the snapshot has the seal configuration and the encrypted root key, which are needed to test
+        unseal keys on it.
+        """
         return SEAL_CONFIG in self._values and ROOT_KEY in self._values
 
     @property
@@ -128,17 +137,19 @@ class SnapshotContents:
         return self._counts()[1]
 
     def prove(self, shares: t.Sequence[str]) -> list[str]:
-        """Verify that `shares` decrypt this state's root key, and return as many of them as the threshold requires, in base64.
+        """Verify that `shares` decrypt this state's root key, and return as many of them as the threshold requires, in
+        base64.
 
-        Raises Refused if they are too few, malformed or from another cluster. They are returned unchanged if they cannot be tested: with
-        auto-unseal, and with very old Vault versions that did not store this key.
+        Raises Refused if they are too few, malformed or from another cluster. They are returned unchanged if they
+        cannot be tested: with auto-unseal, and with very old Vault versions that did not store this key.
         """
         if self.seal_type != "shamir" or ROOT_KEY not in self._values:
             return list(shares)
         parts = list(dict.fromkeys(self._decoded(number, share) for number, share in enumerate(shares, 1)))
         if len(parts) < self.threshold:
             raise Refused(
-                f"{self.path} needs {self.threshold} different unseal keys and {len(parts)} were given; nothing was sent. {KEYS_ADVICE}"
+                f"{self.path} needs {self.threshold} different unseal keys and {len(parts)} were given; nothing was "
+                f"sent. {KEYS_ADVICE}"
             )
         parts = parts[: self.threshold]
         if _decrypted(parts[0] if self.threshold == 1 else combine(parts), self._values[ROOT_KEY]) is None:
@@ -178,11 +189,15 @@ class SnapshotContents:
 
         Their records are decrypted with `seal_keys` if possible, because a new seal key changes the ciphertext.
         """
-        own, theirs = (state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other))
+        own, theirs = (
+            state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other)
+        )
         return own == theirs
 
     def audit_entries(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> list[dict[str, t.Any]] | None:
-        """Return the stored audit devices, or None if neither the unseal keys `shares` nor a static seal key decrypts them."""
+        """Return the stored audit devices, or None if neither the unseal keys `shares` nor a static seal key decrypts
+        them.
+        """
         keyring = self.keyring(shares, seal_keys)
         try:
             tables = [self.document(name, keyring) for name in AUDIT_TABLES if name in self._values]
@@ -191,7 +206,9 @@ class SnapshotContents:
             return None
 
     def keyring(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> dict[bytes, bytes]:
-        """Return the barrier's keys by term, or none if neither the unseal keys `shares` nor a static seal key decrypts them."""
+        """Return the barrier's keys by term, or none if neither the unseal keys `shares` nor a static seal key decrypts
+        them.
+        """
         keys = list(seal_keys)
         parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))[: self.threshold]
         if parts and len(set(map(len, parts))) == 1 and parts[0]:
@@ -213,7 +230,10 @@ class SnapshotContents:
         return found if isinstance(found, dict) else {}
 
     def _opened(self, name: bytes, key: bytes) -> bytes:
-        """Decrypt a record of the barrier, or return b"". It starts with the key's term and a version. Version 2 authenticates the name."""
+        """Decrypt a record of the barrier, or return b"".
+
+        It starts with the key's term and a version. Version 2 authenticates the name.
+        """
         record = self._values[name]
         return _aes_gcm(key, record[5:], name if record[4] == 2 else None) or b""
 
@@ -226,12 +246,16 @@ class SnapshotContents:
         if part and len(part) == size and (self.threshold == 1 or part[-1]):
             return part
         raise Refused(
-            f"number {number} of the unseal keys given is not a share for the snapshot {self.path}: {size} bytes in hexadecimal or "
-            f"base64 are expected (decrypt PGP-encrypted shares first); nothing was sent. {KEYS_ADVICE}"
+            f"number {number} of the unseal keys given is not a share for the snapshot {self.path}: {size} bytes in "
+            f"hexadecimal or base64 are expected (decrypt PGP-encrypted shares first); nothing was sent. {KEYS_ADVICE}"
         )
 
     def _record(self, data: bytes, start: int, stop: int) -> None:
-        if data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80 and not data.startswith(self.folders, start + 2):
+        if (
+            data[start : start + 1] == b"\x0a"
+            and data[start + 1] < 0x80
+            and not data.startswith(self.folders, start + 2)
+        ):
             return  # a short key in another folder, as nearly all are
         key = value = b""
         position = start
@@ -254,7 +278,10 @@ class SnapshotContents:
         return key in KEPT
 
     def entry(self, key: bytes, value: bytes) -> None:
-        """Record one key in `folders` with its value. Database dumps call this directly, because they have no `state.bin`."""
+        """Record one key in `folders` with its value.
+
+        Database dumps call this directly, because they have no `state.bin`.
+        """
         self._names.add(key)
         if value and self._keeps(key):
             self._values[key] = value
@@ -290,7 +317,8 @@ class SnapshotContents:
 
 KEYS_ADVICE = (
     "Give the unseal keys of the cluster that the snapshot came from, with shares_file (in the playbook restore: "
-    "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey saved."
+    "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey "
+    "saved."
 )
 
 
@@ -307,7 +335,8 @@ def records(state: t.IO[bytes]) -> t.Iterator[tuple[bytes, bytes]]:
 def combine(parts: t.Sequence[bytes]) -> bytes:
     """Reconstruct a secret from Shamir shares, by interpolation at 0 over GF(2^8) with 0x11B.
 
-    The last byte of each share is its x coordinate. Shares that do not belong together give a wrong secret, not an error.
+    The last byte of each share is its x coordinate. Shares that do not belong together give a wrong secret, not an
+    error.
     """
     secret = bytearray(len(parts[0]) - 1)
     for part in parts:
@@ -332,7 +361,10 @@ def multiply(a: int, b: int) -> int:
 
 
 def _inverse(a: int) -> int:
-    """Return the inverse of `a` in GF(2^8), computed as a^254. Returns 0 for 0, which occurs if two shares have the same x."""
+    """Return the inverse of `a` in GF(2^8), computed as a^254.
+
+    Returns 0 for 0, which occurs if two shares have the same x.
+    """
     result = 1
     for _round in range(7):
         a = multiply(a, a)
@@ -341,7 +373,10 @@ def _inverse(a: int) -> int:
 
 
 def _decrypted(key: bytes, blob: bytes) -> bytes | None:
-    """Decrypt a BlobInfo with AES-GCM. Return None for a wrong key. The Shamir seal puts the IV before the ciphertext."""
+    """Decrypt a BlobInfo with AES-GCM.
+
+    Return None for a wrong key. The Shamir seal puts the IV before the ciphertext.
+    """
     return _aes_gcm(key, _field(blob, IV) + _field(blob, CIPHERTEXT), None)
 
 

@@ -16,7 +16,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import N
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, TimedOut, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    RaftError,
+    Refused,
+    TimedOut,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.losses import KeyRecords, Losses, compare
@@ -30,7 +36,9 @@ DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
 
 @dataclasses.dataclass
 class Restore:
-    """The steps that restore a PostgreSQL dump into a cluster: call `examine`, `seal`, `keep_present`, `replace` and then `finish`."""
+    """The steps that restore a PostgreSQL dump into a cluster: call `examine`, `seal`, `keep_present`, `replace` and
+    then `finish`.
+    """
 
     database: Database
     path: str
@@ -46,33 +54,43 @@ class Restore:
     losses: Losses = dataclasses.field(default_factory=Losses)  # as of the last `keep_present`
 
     def examine(self) -> Dump:
-        """Verify the dump, test the unseal keys on it, and read the servers' states. Raises Refused if it cannot be restored here."""
+        """Verify the dump, test the unseal keys on it, and read the servers' states.
+
+        Raises Refused if it cannot be restored here.
+        """
         contents = self.restored = KeyRecords(self.path)
         dump = self.database.read(self.path, contents)
         contents.finish()
         if contents.product in (OPENBAO, VAULT):
-            raise Refused(f"{self.path} is a dump of OpenBao or Vault, whose layout holdfast does not read; nothing was changed")
+            raise Refused(
+                f"{self.path} is a dump of OpenBao or Vault, whose layout holdfast does not read; nothing was changed"
+            )
         if contents.seal_type != "shamir":
             raise Refused(
-                f"{self.path} is from a cluster with the seal {contents.seal_type}, whose servers cannot be sealed and unsealed from here; "
-                "nothing was changed. Stop every server, restore the tables by hand (docs/storage.md), and start them"
+                f"{self.path} is from a cluster with the seal {contents.seal_type}, whose servers cannot be sealed and "
+                "unsealed from here; nothing was changed. Stop every server, restore the tables by hand "
+                "(docs/storage.md), and start them"
             )
         self.shares = contents.prove(self.shares)
         self.nodes = read_nodes(self.urls, self.settings)
         if self.unsealed:
             self._require_leader()
             with contextlib.suppress(Unreachable):  # an interrupted restore may have left no leader
-                Cluster([node.url for node in self.unsealed], self.settings).leader().get(f"{RAFT}/configuration")  # tests the token
+                # tests the token
+                Cluster([node.url for node in self.unsealed], self.settings).leader().get(f"{RAFT}/configuration")
         return dump
 
     def _require_leader(self) -> None:
-        """Raise Refused if the leader is not among the reachable servers. It could not be sealed, and would keep using the old data."""
+        """Raise Refused if the leader is not among the reachable servers.
+
+        It could not be sealed, and would keep using the old data.
+        """
         named = {node.leader_address for node in self.unsealed if node.leader_address}
         if named and not any(node.is_leader for node in self.unsealed):
             raise Refused(
-                f"the leader {', '.join(sorted(named))} does not respond at any of the addresses given, so it could not be sealed and "
-                "would go on with the old data after the restore; nothing was changed. "
-                "Make it reachable from here, or stop it; then run the same again"
+                f"the leader {', '.join(sorted(named))} does not respond at any of the addresses given, so it could "
+                "not be sealed and would go on with the old data after the restore; nothing was changed. Make it "
+                "reachable from here, or stop it; then run the same again"
             )
 
     @property
@@ -93,7 +111,9 @@ class Restore:
         return [node.url for node in self.nodes if not node.reachable]
 
     def keep_present(self, directory: str, keep: bool = True) -> None:
-        """Back up the cluster's PostgreSQL tables to a new file in `directory` before a restore. Without `keep`, only inspect them.
+        """Back up the cluster's PostgreSQL tables to a new file in `directory` before a restore.
+
+        Without `keep`, only inspect them.
 
         Raises Refused if they hold the data of a cluster with different unseal keys.
         """
@@ -119,8 +139,9 @@ class Restore:
             present.prove(self.shares)
         except Refused:
             raise Refused(
-                f"{self.path} is from another cluster than the one whose data the database holds; nothing was changed. Such a dump needs "
-                "an empty database: remove this cluster (playbook clean) or name another database or table, restore, then build"
+                f"{self.path} is from another cluster than the one whose data the database holds; nothing was changed. "
+                "Such a dump needs an empty database: remove this cluster (playbook clean) or name another database or "
+                "table, restore, then build"
             ) from None
 
     def seal(self) -> None:
@@ -131,7 +152,10 @@ class Restore:
                 _progress.record(f"sealed {node.url}")
             except ApiError as exc:
                 # If the tables are missing, the server cannot even look up the token.
-                text = f"{node.url} could not be sealed ({exc}); the database was left as it is. Restart that server: that seals it, too"
+                text = (
+                    f"{node.url} could not be sealed ({exc}); the database was left as it is. Restart that server: "
+                    "that seals it, too"
+                )
                 raise RaftError(text, **exc.details) from exc
         urls = [node.url for node in self.unsealed]
         self.waiter.until(
@@ -159,4 +183,6 @@ class Restore:
         for_each(urls, lambda url: unseal(Client(url, self.settings), self.shares, self.waiter))
         if urls:
             cluster = Cluster(urls, self.settings)
-            self.waiter.until(lambda: routes(cluster.leader()), bool, "a leader to serve", tolerate=(Unreachable, ApiError))
+            self.waiter.until(
+                lambda: routes(cluster.leader()), bool, "a leader to serve", tolerate=(Unreachable, ApiError)
+            )

@@ -21,11 +21,16 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of, with_tls
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import ROOT_KEY, SEAL_CONFIG, SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import (
+    ROOT_KEY,
+    SEAL_CONFIG,
+    SnapshotContents,
+)
 
 PROGRAMS = ("pg_dump", "pg_restore", "psql")
 CONNECT = "10"  # seconds
-# The fence's holder after a restore. It stops the previously active server from writing, and lets the next leader claim the tables.
+# The fence's holder after a restore. It stops the previously active server from writing, and lets the next leader claim
+# the tables.
 HOLDER = "restored"
 _COPY = re.compile(rb'COPY ((?:\w+|"(?:[^"]|"")+")\.(?:\w+|"(?:[^"]|"")+")) \(([^)]*)\) FROM stdin;\n')
 _COLUMNS = b"parent_path, path, key, value"
@@ -38,7 +43,10 @@ def quoted(name: str) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Dump:
-    """The metadata of a complete dump. `table` is the quoted, qualified table name, and `sha256` is the hash of the entries."""
+    """The metadata of a complete dump.
+
+    `table` is the quoted, qualified table name, and `sha256` is the hash of the entries.
+    """
 
     table: str
     entries: int
@@ -46,18 +54,20 @@ class Dump:
 
 
 class Database:
-    """A cluster's two PostgreSQL tables at `url`: `table` has the data, and `<table>_fence` records which server may write.
+    """A cluster's two PostgreSQL tables at `url`: `table` has the data, and `<table>_fence` records which server may
+    write.
 
-    An empty `url` means this process's `PG*` variables. Raises Refused if a PostgreSQL program is missing, and RaftError for an invalid
-    URL. Secrets are never passed as arguments.
+    An empty `url` means this process's `PG*` variables. Raises Refused if a PostgreSQL program is missing, and
+    RaftError for an invalid URL. Secrets are never passed as arguments.
     """
 
     def __init__(self, url: str, table: str) -> None:
         missing = [name for name in PROGRAMS if shutil.which(name) is None]
         if missing:
             raise Refused(
-                f"{', '.join(missing)} not found where the module runs (in the playbooks: on the controller); nothing was changed. Install "
-                "PostgreSQL's client programs there, in the version of the database or a later one (Debian: postgresql-client)"
+                f"{', '.join(missing)} not found where the module runs (in the playbooks: on the controller); nothing "
+                "was changed. Install PostgreSQL's client programs there, in the version of the database or a later "
+                "one (Debian: postgresql-client)"
             )
         if url:
             try:
@@ -70,7 +80,8 @@ class Database:
             if not any(given.get(name) for name in ("PGHOST", "PGHOSTADDR", "PGSERVICE")):
                 raise RaftError(
                     "the database's address is not known: give connection_url (in the playbooks: "
-                    "holdfast_postgresql_url or holdfast_postgresql_controller_url), or PGHOST and the other PG* environment variables"
+                    "holdfast_postgresql_url or holdfast_postgresql_controller_url), or PGHOST and the other PG* "
+                    "environment variables"
                 )
         self._environment = {"PGCONNECT_TIMEOUT": CONNECT, **own, **with_tls(given), "LC_ALL": "C"}
         self.secrets = [given["PGPASSWORD"]] if given.get("PGPASSWORD") else []
@@ -82,16 +93,20 @@ class Database:
     # -- reading
 
     def tables(self) -> tuple[str, str] | None:
-        """Return the quoted, qualified names of both tables, or None if they do not exist. Raises Refused for another program's table."""
+        """Return the quoted, qualified names of both tables, or None if they do not exist.
+
+        Raises Refused for another program's table.
+        """
         names = ", ".join(
-            f"(SELECT format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
-            f"WHERE c.oid = to_regclass({_literal(place)}))"
+            "(SELECT format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
+            f"c.relnamespace WHERE c.oid = to_regclass({_literal(place)}))"
             for place in (self._place, self._fence)
         )
         table, _bar, fence = self._query(f"SELECT concat_ws('|', {names})").partition("|")
         if table and not fence:
             raise Refused(
-                f"the table {self.table} was not made by holdfast: the database has no {self.table}_fence beside it; nothing was changed"
+                f"the table {self.table} was not made by holdfast: the database has no {self.table}_fence beside it; "
+                "nothing was changed"
             )
         return (table, fence) if table else None
 
@@ -99,13 +114,18 @@ class Database:
         """Read the seal configuration and the encrypted root key directly from the data table, which must exist."""
         found = SnapshotContents(f"the table {self.table}")
         names = ", ".join(_literal(f"/{name.decode()}") for name in (SEAL_CONFIG, ROOT_KEY))
-        for row in self._query(f"SELECT path || key, encode(value, 'hex') FROM {self._place} WHERE path || key IN ({names})").splitlines():
+        for row in self._query(
+            f"SELECT path || key, encode(value, 'hex') FROM {self._place} WHERE path || key IN ({names})"
+        ).splitlines():
             name, _bar, value = row.partition("|")
             found.entry(name[1:].encode(), bytes.fromhex(value))
         return found
 
     def save(self, path: str, contents: SnapshotContents | None = None) -> Dump:
-        """Dump the cluster's data table and fence table to `path` with pg_dump. Verify the file, and return its metadata."""
+        """Dump the cluster's data table and fence table to `path` with pg_dump.
+
+        Verify the file, and return its metadata.
+        """
         self._run("pg_dump", "--format=custom", f"--table={self._place}", f"--table={self._fence}", f"--file={path}")
         return self.read(path, contents)
 
@@ -123,7 +143,9 @@ class Database:
                     if inside:
                         digest.update(line)
                         entries += 1
-                        if contents is not None and line.startswith(contents.folders, 3 if line.startswith(b"/\t") else 1):
+                        if contents is not None and line.startswith(
+                            contents.folders, 3 if line.startswith(b"/\t") else 1
+                        ):
                             contents.entry(*_entry(line))
                 elif line.startswith(b"COPY "):
                     header = _COPY.fullmatch(line)
@@ -136,8 +158,8 @@ class Database:
             raise ArchiveError(f"{path} is not a complete dump: {failure}")
         if not table or sorted(found) != sorted([table, _fence_name(table)]):
             raise ArchiveError(
-                f"{path} holds {', '.join(found) or 'no table'}, and a dump must hold the two tables of a cluster and no other: the "
-                "playbook snapshot makes one, or pg_dump --format=custom with --table for each"
+                f"{path} holds {', '.join(found) or 'no table'}, and a dump must hold the two tables of a cluster and "
+                "no other: the playbook snapshot makes one, or pg_dump --format=custom with --table for each"
             )
         return Dump(table, entries, digest.hexdigest())
 
@@ -146,14 +168,16 @@ class Database:
     def restore(self, path: str, dump: Dump, claimed: bool) -> None:
         """Replace the cluster's data in PostgreSQL with the dump at `path`, in one transaction.
 
-        With `claimed`, the tables stay reserved for the cluster that uses them now. Otherwise the next server that is unsealed may take
-        them over.
+        With `claimed`, the tables stay reserved for the cluster that uses them now. Otherwise the next server that is
+        unsealed may take them over.
         """
         failure = ""
         there = self.tables()
         table, fence = there or (dump.table, _fence_name(dump.table))
         if table != dump.table:
-            raise Refused(f"{path} holds the table {dump.table}, and the data of this cluster is in {table}; nothing was changed")
+            raise Refused(
+                f"{path} holds the table {dump.table}, and the data of this cluster is in {table}; nothing was changed"
+            )
         begin = ["BEGIN", "SET LOCAL lock_timeout = '30s'"]
         if there:
             begin += [f"LOCK TABLE {table}, {fence} IN ACCESS EXCLUSIVE MODE", f"TRUNCATE {table}"]
@@ -191,7 +215,11 @@ class Database:
             output = str(program.stdout.read().decode("utf-8", "replace"))
             failure = program.failure()
         if failure:
-            cure = ". Install PostgreSQL's client programs in the version of the server, or later" if "server version" in failure else ""
+            cure = (
+                ". Install PostgreSQL's client programs in the version of the server, or later"
+                if "server version" in failure
+                else ""
+            )
             raise RaftError(f"{name} failed: {failure}{cure}")
         return output
 
@@ -223,7 +251,9 @@ class Program:
         self.stdin.flush()
 
     def take(self, other: Program) -> None:
-        """Pipe the SQL that pg_restore (`other`) prints into this psql process, dropping a setting that PostgreSQL before 17 rejects."""
+        """Pipe the SQL that pg_restore (`other`) prints into this psql process, dropping a setting that PostgreSQL
+        before 17 rejects.
+        """
         for line in other.stdout:
             if line != b"SET transaction_timeout = 0;\n":
                 self.stdin.write(line)
@@ -240,12 +270,18 @@ class Program:
             return ""
         self._errors.seek(0)
         lines = [line.strip() for line in self._errors.read().decode("utf-8", "replace").splitlines() if line.strip()]
-        told = next((line for line in lines if re.search(r"error|fatal", line, re.IGNORECASE)), lines[0] if lines else "no reason given")
+        told = next(
+            (line for line in lines if re.search(r"error|fatal", line, re.IGNORECASE)),
+            lines[0] if lines else "no reason given",
+        )
         return re.sub(r"^(psql|pg_\w+)(:<stdin>:\d+)?: (error: )?", "", told)
 
 
 def _entry(line: bytes) -> tuple[bytes, bytes]:
-    """Return the storage key and the value in a COPY row. The keys of interest contain no characters that COPY escapes."""
+    """Return the storage key and the value in a COPY row.
+
+    The keys of interest contain no characters that COPY escapes.
+    """
     _parent, path, key, value = line.rstrip(b"\n").split(b"\t")
     return (path + key)[1:], bytes.fromhex(value[3:].decode()) if value.startswith(b"\\\\x") else b""
 

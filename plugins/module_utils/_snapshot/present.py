@@ -33,7 +33,10 @@ def present_state(leader: Client) -> SnapshotContents | None:
 
 
 def read_whole(leader: Client, contents: SnapshotContents) -> None:
-    """Pass the leader's whole state to `contents`, without the download counting as a backup. Raise RaftError if that fails."""
+    """Pass the leader's whole state to `contents`, without the download counting as a backup.
+
+    Raise RaftError if that fails.
+    """
     scanner = StateScanner(contents.feed)
     with contextlib.suppress(StopReading):
         leader.download(f"{RAFT}/snapshot", scanner.feed, only_start=True)

@@ -16,12 +16,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Archi
 
 @contextlib.contextmanager
 def temporary_file_for(path: str) -> t.Iterator[t.IO[bytes]]:
-    """Yield a new, open file (mode 0600) in the directory of `path`. It is deleted afterwards unless `publish` has renamed it."""
+    """Yield a new, open file (mode 0600) in the directory of `path`.
+
+    It is deleted afterwards unless `publish` has renamed it.
+    """
     with contextlib.ExitStack() as stack:
         try:
             stream = stack.enter_context(_files.temporary_file_for(path, ".snapshot-"))
         except OSError as exc:
-            raise KeyStoreError(f"no file can be created in {os.path.dirname(os.path.abspath(path))}: {exc.strerror}") from exc
+            raise KeyStoreError(
+                f"no file can be created in {os.path.dirname(os.path.abspath(path))}: {exc.strerror}"
+            ) from exc
         yield stream
 
 

@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The ways in which OpenBao and Vault stall after they have accepted a snapshot, and what repairs them. This module does no I/O."""
+"""The ways in which OpenBao and Vault stall after they have accepted a snapshot, and what repairs them.
+
+This module does no I/O.
+"""
 
 from __future__ import annotations
 
@@ -17,34 +20,46 @@ BYTES_PER_S = 2_000_000  # A larger snapshot adds time to both.
 
 
 def followers_left_behind(nodes: t.Sequence[Node], leader: str) -> RaftError:
-    """Return the error for followers that another cluster's snapshot has not sealed. They cannot catch up by themselves.
+    """Return the error for followers that another cluster's snapshot has not sealed.
 
-    One without a cluster ID has the snapshot, but missed the log entry after it. One with its old ID has missed the snapshot too.
+    They cannot catch up by themselves.
+
+    One without a cluster ID has the snapshot, but missed the log entry after it. One with its old ID has missed the
+    snapshot too.
     """
     restart, rejoin = ([node.url for node in nodes if bool(node.cluster_id) == has_id] for has_id in (False, True))
     steps = []
     if restart:
-        steps.append(f"{', '.join(restart)} cannot read the restored data yet: restart the server, and unseal it with the snapshot's keys")
+        steps.append(
+            f"{', '.join(restart)} cannot read the restored data yet: restart the server, and unseal it with the "
+            "snapshot's keys"
+        )
     if rejoin:
         steps.append(
-            f"{', '.join(rejoin)} has missed the snapshot, and the other servers now reject it: remove it from the cluster, move its data "
-            "aside, and let it join again. The playbook status prints those commands"
+            f"{', '.join(rejoin)} has missed the snapshot, and the other servers now reject it: remove it from the "
+            "cluster, move its data aside, and let it join again. The playbook status prints those commands"
         )
-    return RaftError(f"the snapshot is restored, but {'. Also, '.join(steps)}", restart=restart, rejoin=rejoin, leader=leader)
+    return RaftError(
+        f"the snapshot is restored, but {'. Also, '.join(steps)}", restart=restart, rejoin=rejoin, leader=leader
+    )
 
 
 def removed_by_original(urls: t.Sequence[str]) -> RaftError:
-    """Return the error for Vault servers that have marked themselves as removed during a restore. See leader_lock.py for the cause."""
+    """Return the error for Vault servers that have marked themselves as removed during a restore.
+
+    See leader_lock.py for the cause.
+    """
     return RaftError(
-        f"Vault has marked {', '.join(urls)} as removed from the cluster, which cannot be undone. That happens if the snapshot's own "
-        "cluster is still running, and these servers can reach its cluster port. Stop that cluster or block the port. Then build this "
-        "cluster again with empty data directories, and repeat the restore"
+        f"Vault has marked {', '.join(urls)} as removed from the cluster, which cannot be undone. That happens if the "
+        "snapshot's own cluster is still running, and these servers can reach its cluster port. Stop that cluster or "
+        "block the port. Then build this cluster again with empty data directories, and repeat the restore"
     )
 
 
 def silent_leader(url: str, seconds: float) -> RaftError:
     """Return the error for a leader that has accepted a snapshot, and has not responded since."""
     return RaftError(
-        f"{url} has accepted the snapshot, and has not responded for {seconds:.0f} s. If its log ends with 'stopping raft active node', "
-        "Vault is in a deadlock, and its data is probably unchanged: kill it, start it, unseal it with its own keys, and restore again"
+        f"{url} has accepted the snapshot, and has not responded for {seconds:.0f} s. If its log ends with 'stopping "
+        "raft active node', Vault is in a deadlock, and its data is probably unchanged: kill it, start it, unseal it "
+        "with its own keys, and restore again"
     )

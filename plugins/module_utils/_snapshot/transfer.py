@@ -16,7 +16,13 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, is_holdfast, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    RAFT,
+    Cluster,
+    is_holdfast,
+    read_nodes,
+    try_node,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device
@@ -41,14 +47,22 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     shares_in,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, audit, compatibility, leader_lock, losses, stalls
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import (
+    archive,
+    audit,
+    compatibility,
+    leader_lock,
+    losses,
+    stalls,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import KEYS_ADVICE, SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state, read_whole
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
-RESTORE_START_TIMEOUT_S = 8.0  # seconds for OpenBao and Vault to seal after a restore. They first wait 5 s for the followers.
+# seconds for OpenBao and Vault to seal after a restore. They first wait 5 s for the followers.
+RESTORE_START_TIMEOUT_S = 8.0
 KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state that it has just restored
 
 
@@ -60,15 +74,18 @@ INSTEAD = {
 
 
 def check_storage(cluster: Cluster) -> None:
-    """Raise Refused unless the first server that responds uses Raft, the only storage with a snapshot API. Do nothing if none responds."""
+    """Raise Refused unless the first server that responds uses Raft, the only storage with a snapshot API.
+
+    Do nothing if none responds.
+    """
     for url in cluster.urls:
         with contextlib.suppress(ApiError, Unreachable):
             kind = str(Client(url, cluster.settings).get("sys/seal-status").body.get("storage_type") or "raft")
             if kind == "raft":
                 return
             raise Refused(
-                f"{url} has its data in {kind} storage, not in Raft, so its API has no snapshots; nothing was written or sent. "
-                f"Instead, {INSTEAD[kind]}"
+                f"{url} has its data in {kind} storage, not in Raft, so its API has no snapshots; nothing was written "
+                f"or sent. Instead, {INSTEAD[kind]}"
                 if kind in INSTEAD
                 else f"{url} has {kind} storage, of which there are no snapshots"
             )
@@ -80,27 +97,38 @@ def product_of(leader: Client) -> Product | None:
 
 
 def check_target(path: str) -> None:
-    """Raise ArchiveError if `path` is a symbolic link, which someone else may have planted, or exists and is not a regular file."""
+    """Raise ArchiveError if `path` is a symbolic link, which someone else may have planted, or exists and is not a
+    regular file.
+    """
     usable = bool(path) and "\0" not in path
     if not usable or (os.path.lexists(path) and (os.path.islink(path) or not os.path.isfile(path))):
-        what = "a directory" if usable and os.path.isdir(path) else "a link" if usable and os.path.islink(path) else "no file"
-        raise ArchiveError(f"path: {path!r} is {what}; name the regular file in which to save the snapshot; nothing was changed")
+        what = (
+            "a directory"
+            if usable and os.path.isdir(path)
+            else "a link"
+            if usable and os.path.islink(path)
+            else "no file"
+        )
+        raise ArchiveError(
+            f"path: {path!r} is {what}; name the regular file in which to save the snapshot; nothing was changed"
+        )
 
 
 def check_origin(path: str, old: SnapshotContents, new: SnapshotContents) -> None:
     """Raise Refused if saving the snapshot `new` at `path` would overwrite `old`, a snapshot of a different cluster."""
     if old.origin and new.origin and old.origin != new.origin:
         raise Refused(
-            f"{path} holds the state of another cluster, which may be its only copy, so it was left as it is and nothing was saved. Name "
-            "another file, or move that one away; to replace it, set force (in the playbooks: holdfast_force)"
+            f"{path} holds the state of another cluster, which may be its only copy, so it was left as it is and "
+            "nothing was saved. Name another file, or move that one away; to replace it, set force (in the playbooks: "
+            "holdfast_force)"
         )
 
 
 def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archive.Archive]:
     """Download a snapshot from the leader, verify it, and rename it to `path` (mode 0600).
 
-    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged. Raises Refused if `path`
-    is another cluster's snapshot, unless `force` is set.
+    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged. Raises
+    Refused if `path` is another cluster's snapshot, unless `force` is set.
     """
     before, after = SnapshotContents(path), SnapshotContents(path)
     old = described(path, before)
@@ -135,7 +163,10 @@ def writable(directory: str) -> None:
 
 
 def described(path: str, contents: SnapshotContents | None = None) -> archive.Archive | None:
-    """Return the metadata of the snapshot at `path`, or None if it is missing or invalid. `contents` collects its seal records."""
+    """Return the metadata of the snapshot at `path`, or None if it is missing or invalid.
+
+    `contents` collects its seal records.
+    """
     try:
         return archive.check(path, contents.glance if contents else None) if os.path.exists(path) else None
     except ArchiveError:
@@ -190,7 +221,10 @@ class Restore:
         self._check_seal_key()
         if self.shares:
             self.shares = self.contents.prove(self.shares)
-        elif node.seal_type == "shamir" and (node.threshold, node.shares) != (self.contents.threshold, self.contents.shares):
+        elif node.seal_type == "shamir" and (node.threshold, node.shares) != (
+            self.contents.threshold,
+            self.contents.shares,
+        ):
             self._refuse_unopened(leader.url)
         # Without force, the server itself rejects a snapshot with different unseal keys.
         if not self.holdfast and not self.take_over and (self.force or self.contents.seal_type != "shamir"):
@@ -199,18 +233,25 @@ class Restore:
             self._check_recovery_keys(present, leader.url)
 
     def examine_audit(self, product: Product, wanted: t.Sequence[Device] | None, own_keys_file: str) -> list[str]:
-        """Raise Refused if the snapshot's audit devices conflict with `wanted`, which is None if unknown. Otherwise return warnings.
+        """Raise Refused if the snapshot's audit devices conflict with `wanted`, which is None if unknown.
+
+        Otherwise return warnings.
 
         `own_keys_file` has the cluster's unseal keys, which also open its own snapshots.
         """
         shares = self.shares or _stored_shares(own_keys_file)
-        stored = self.contents.audit_entries(shares, list(self._seal_keys.values()) if self.contents.seal_type == "static" else [])
+        stored = self.contents.audit_entries(
+            shares, list(self._seal_keys.values()) if self.contents.seal_type == "static" else []
+        )
         if product == OPENBAO and stored != []:
             self.audit_advice = audit.LIKELY_CAUSE
         return [] if stored is None or wanted is None else audit.compare(self.path, stored, wanted, product)
 
     def find_losses(self, leader: Client, own_keys_file: str) -> losses.Losses:
-        """Return the revocations and keys that the restore undoes, or the reason why they are unknown. Call it before `send`."""
+        """Return the revocations and keys that the restore undoes, or the reason why they are unknown.
+
+        Call it before `send`.
+        """
         present, restored = losses.KeyRecords(leader.url), losses.KeyRecords(self.path)
         try:
             if self.backup_file:
@@ -228,7 +269,9 @@ class Restore:
 
     @functools.cached_property
     def _seal_keys(self) -> dict[str, bytes]:
-        """Return the static seal keys on the Ansible controller by file path: the current key, the previous one, then saved older ones."""
+        """Return the static seal keys on the Ansible controller by file path: the current key, the previous one, then
+        saved older ones.
+        """
         if not self.seal_key_file:
             return {}
         keys = {self.seal_key_file: seal_key_from_file(self.seal_key_file)}
@@ -251,40 +294,57 @@ class Restore:
         return next((path for path, key in self._seal_keys.items() if self.contents.opens_with_seal_key(key)), "")
 
     def _check_seal_key(self) -> None:
-        """Raise Refused if the snapshot needs an earlier static seal key that is saved on the controller, but that the servers no longer
-        have.
+        """Raise Refused if the snapshot needs an earlier static seal key that is saved on the controller, but that the
+        servers no longer have.
         """
         saved = self._opening_key if self.contents.seal_type == "static" and self.same_cluster else ""
         if saved not in ("", self.seal_key_file, self._previous_seal_key):
             raise Refused(
-                f"{self.path} was sealed with an earlier seal key, which the servers no longer have; nothing was sent. Copy {saved} to "
-                f"{self._previous_seal_key}, run the playbook build, and restore again. {self._where_keys_are()}"
+                f"{self.path} was sealed with an earlier seal key, which the servers no longer have; nothing was sent. "
+                f"Copy {saved} to {self._previous_seal_key}, run the playbook build, and restore again. "
+                f"{self._where_keys_are()}"
             )
 
     def _check_recovery_keys(self, present: SnapshotContents | None, url: str) -> None:
-        """Refuse a snapshot whose recovery keys are unavailable. Auto-unseal would still work, so their loss would go unnoticed."""
+        """Refuse a snapshot whose recovery keys are unavailable.
+
+        Auto-unseal would still work, so their loss would go unnoticed.
+        """
         if present is None:
-            self.unproven = "the token may not read a snapshot, so the recovery keys of this one were not compared with the cluster's"
+            self.unproven = (
+                "the token may not read a snapshot, so the recovery keys of this one were not compared with the "
+                "cluster's"
+            )
             return
         seal_keys = list(self._seal_keys.values())
         self.other_recovery_keys = not self.contents.has_recovery_keys_of(present, seal_keys)
         if self.shares and self.contents.accepts(self.shares, seal_keys) is False:
-            raise Refused(f"the recovery keys given are not those of {self.path}; nothing was sent. {self._where_keys_are()}")
+            raise Refused(
+                f"the recovery keys given are not those of {self.path}; nothing was sent. {self._where_keys_are()}"
+            )
         if self.other_recovery_keys and not self.shares and self.take_over and not self.same_cluster:
-            self.unproven = f"{self.path} is another cluster's: after the restore only its recovery keys are valid, and none were given"
+            self.unproven = (
+                f"{self.path} is another cluster's: after the restore only its recovery keys are valid, and none were "
+                "given"
+            )
         elif self.other_recovery_keys and not self.shares and not (self.force and self.leave_sealed):
-            if seal_keys and not self.same_cluster and self._opening_key not in (self.seal_key_file, self._previous_seal_key):
+            if (
+                seal_keys
+                and not self.same_cluster
+                and self._opening_key not in (self.seal_key_file, self._previous_seal_key)
+            ):
                 raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, url))
             raise Refused(
-                f"{self.path} is a snapshot with other recovery keys than {url}: it is from before a rekey, or from another cluster. "
-                f"After the restore, the current recovery keys could not generate a root token; nothing was sent. "
-                f"{self._where_keys_are()} If only the seal key has changed since, give the current keys. If key holders have the "
-                "snapshot's keys, set force and leave_sealed (holdfast_force, holdfast_leave_sealed)"
+                f"{self.path} is a snapshot with other recovery keys than {url}: it is from before a rekey, or from "
+                "another cluster. After the restore, the current recovery keys could not generate a root token; "
+                f"nothing was sent. {self._where_keys_are()} If only the seal key has changed since, give the current "
+                "keys. If key holders have the snapshot's keys, set force and leave_sealed (holdfast_force, "
+                "holdfast_leave_sealed)"
             )
 
     def _where_keys_are(self) -> str:
-        """Return advice on how to supply the snapshot's unseal or recovery keys, naming the saved key files that have them or may have
-        them.
+        """Return advice on how to supply the snapshot's unseal or recovery keys, naming the saved key files that have
+        them or may have them.
         """
         verdicts = {}
         for path in saved_key_files(self._saved_in):
@@ -305,8 +365,9 @@ class Restore:
             save(self.cluster, path)
         except RaftError as exc:
             raise Refused(
-                f"the present state of {leader.url} could not be saved before the restore ({exc}); nothing was restored. Remove "
-                "the cause, or give up the present state with backup=false (in the playbook restore: holdfast_backup=false)",
+                f"the present state of {leader.url} could not be saved before the restore ({exc}); nothing was "
+                "restored. Remove the cause, or give up the present state with backup=false (in the playbook restore: "
+                "holdfast_backup=false)",
                 **exc.details,
             ) from exc
         self.backup_file = path
@@ -314,8 +375,8 @@ class Restore:
     def send(self, leader: Client) -> None:
         """Upload the snapshot to the leader, which verifies it before it changes anything.
 
-        The normal endpoint is tried first, even with `force`. The seal check is bypassed only if that reveals a snapshot with different
-        keys.
+        The normal endpoint is tried first, even with `force`. The seal check is bypassed only if that reveals a
+        snapshot with different keys.
         """
         file = self.file or self.path
         try:
@@ -324,7 +385,9 @@ class Restore:
             if not exc.says(OTHER_CLUSTER):
                 raise
             if self.contents.seal_type != "shamir":
-                raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, leader.url), **exc.details) from exc
+                raise Refused(
+                    compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, leader.url), **exc.details
+                ) from exc
             if not self.force or not self.shares:
                 self._refuse_unopened(leader.url, exc)
             self.foreign = True
@@ -333,19 +396,21 @@ class Restore:
                 self._upload(leader, "snapshot-force", sent)
 
     def _refuse_unopened(self, url: str, cause: ApiError | None = None) -> None:
-        """Raise Refused for a snapshot whose unseal keys differ from the cluster's, unless both `force` and `leave_sealed` are set."""
+        """Raise Refused for a snapshot whose unseal keys differ from the cluster's, unless both `force` and
+        `leave_sealed` are set.
+        """
         details = {"status": cause.status, "url": cause.url} if cause else {}
         if not self.force:
             raise Refused(
-                f"{self.path} was saved from a cluster with other unseal keys than that of {url}, or before a rekey; nothing was changed. "
-                f"{self._where_keys_are()} With the module, also set force",
+                f"{self.path} was saved from a cluster with other unseal keys than that of {url}, or before a rekey; "
+                f"nothing was changed. {self._where_keys_are()} With the module, also set force",
                 **details,
             ) from cause
         if not self.leave_sealed:
             raise Refused(
-                f"{self.path} was saved from a cluster with other unseal keys than that of {url}: every server would be sealed by it; "
-                f"nothing was changed. {KEYS_ADVICE} To unseal the servers by hand afterwards, set leave_sealed (in the playbook restore: "
-                "holdfast_leave_sealed)",
+                f"{self.path} was saved from a cluster with other unseal keys than that of {url}: every server would "
+                f"be sealed by it; nothing was changed. {KEYS_ADVICE} To unseal the servers by hand afterwards, set "
+                "leave_sealed (in the playbook restore: holdfast_leave_sealed)",
                 **details,
             ) from cause
 
@@ -354,11 +419,14 @@ class Restore:
         return [node.url for node in self.before if not node.reachable or node.sealed]
 
     def finish(self, leader: Client) -> list[Node]:
-        """Wait until every server that was in service is back in service with the restored state. Raises TimedOut otherwise.
+        """Wait until every server that was in service is back in service with the restored state.
+
+        Raises TimedOut otherwise.
 
         Servers that the restore seals are unsealed with the snapshot's keys.
         """
-        # A sealed holdfast server still follows its leader. A sealed OpenBao or Vault server keeps the old state and the old keys.
+        # A sealed holdfast server still follows its leader. A sealed OpenBao or Vault server keeps the old state and
+        # the old keys.
         opens = self.foreign and self.holdfast and not self.stays_sealed
         urls = [node.url for node in self.before if node.reachable and (opens or not node.sealed)]
         if self.foreign:
@@ -378,7 +446,10 @@ class Restore:
         )
 
     def _open_followers(self, urls: t.Sequence[str], leader: str) -> None:
-        """Unseal the followers. Raise RaftError if the restore does not reach some of them, which waiting cannot change."""
+        """Unseal the followers.
+
+        Raise RaftError if the restore does not reach some of them, which waiting cannot change.
+        """
         deadline = time.monotonic() + self._allowing_for_size(stalls.FOLLOWER_WAIT_S)
 
         def left_behind(url: str) -> Node | None:
@@ -403,14 +474,24 @@ class Restore:
         return any(node.url == url and node.product == VAULT.name for node in self.before)
 
     def _watch(self, leader: Node) -> None:
-        """Raise RaftError if a Vault that has accepted the snapshot stays silent. It can deadlock before it restores anything."""
+        """Raise RaftError if a Vault that has accepted the snapshot stays silent.
+
+        It can deadlock before it restores anything.
+        """
         self.silent_since = (self.silent_since or time.monotonic()) if leader.silent else 0.0
         seconds = time.monotonic() - self.silent_since
-        if self._is_vault(leader.url) and leader.silent and not self.opened and seconds > self._allowing_for_size(stalls.SILENCE_S):
+        if (
+            self._is_vault(leader.url)
+            and leader.silent
+            and not self.opened
+            and seconds > self._allowing_for_size(stalls.SILENCE_S)
+        ):
             raise stalls.silent_leader(leader.url, seconds)
 
     def _read_and_reopen(self, urls: t.Sequence[str], leader: str) -> list[Node]:
-        """Read the servers' states, and unseal any that has sealed itself again after it accepted the snapshot's keys."""
+        """Read the servers' states, and unseal any that has sealed itself again after it accepted the snapshot's
+        keys.
+        """
         nodes = read_nodes(urls, within(self.cluster.settings, self.waiter))
         for node in nodes:
             if node.url == leader:
@@ -424,12 +505,16 @@ class Restore:
 
     @property
     def revives_keys(self) -> bool:
-        """Return whether the snapshot is from before a rekey of this cluster, so that restoring it makes the replaced keys valid again."""
+        """Return whether the snapshot is from before a rekey of this cluster, so that restoring it makes the replaced
+        keys valid again.
+        """
         return self.same_cluster and (self.foreign or self.other_recovery_keys)
 
     @property
     def stays_sealed(self) -> bool:
-        """Return whether the servers stay sealed after the restore: the snapshot needs other unseal keys, and none were given."""
+        """Return whether the servers stay sealed after the restore: the snapshot needs other unseal keys, and none were
+        given.
+        """
         return self.foreign and not self.shares and self.contents.seal_type == "shamir"
 
     def _upload(self, leader: Client, call: str, file: str) -> None:
@@ -443,20 +528,23 @@ class Restore:
             if not exc.says("i/o timeout"):
                 raise
             text = (
-                f"{exc}; the upload took longer than the server's http_read_timeout (30s): raise that listener setting, restart the "
-                "server, and try again"
+                f"{exc}; the upload took longer than the server's http_read_timeout (30s): raise that listener "
+                "setting, restart the server, and try again"
             )
             raise Refused(text, **exc.details) from exc
         except OutcomeUnknown as exc:
             _progress.record("sent the snapshot (not confirmed)")
-            raise RaftError(f"it is unknown whether the restore began ({exc}); check the cluster before retrying") from exc
+            raise RaftError(
+                f"it is unknown whether the restore began ({exc}); check the cluster before retrying"
+            ) from exc
 
     def _has_sealed(self, leader: Client) -> bool:
-        """Wait for the restore on the leader, and return whether it sealed the leader, and so will seal all other servers.
+        """Wait for the restore on the leader, and return whether it sealed the leader, and so will seal all other
+        servers.
 
-        Another cluster's snapshot seals them. A snapshot of this cluster from before a rekey does not. OpenBao and Vault restore in the
-        background and serve requests until then, so an unsealed leader counts only after its index has advanced. Other clients' writes
-        advance it too, so a seal that is expected is also given some time.
+        Another cluster's snapshot seals them. A snapshot of this cluster from before a rekey does not. OpenBao and
+        Vault restore in the background and serve requests until then, so an unsealed leader counts only after its index
+        has advanced. Other clients' writes advance it too, so a seal that is expected is also given some time.
         """
         expected = Waiter(0 if self.same_cluster else RESTORE_START_TIMEOUT_S)
 
@@ -476,8 +564,8 @@ class Restore:
     def _open(self, url: str, patient: bool = True) -> None:
         """Unseal a server with the snapshot's keys, first waiting for the restore to seal it if necessary.
 
-        Rejected keys are submitted again, because the server may still be loading the restored state. With `patient`, that continues
-        until the module's timeout, and otherwise only briefly.
+        Rejected keys are submitted again, because the server may still be loading the restored state. With `patient`,
+        that continues until the module's timeout, and otherwise only briefly.
         """
         refusals = Waiter(self.waiter.left() if patient else min(KEY_RELOAD_TIMEOUT_S, self.waiter.left()))
 
@@ -491,9 +579,9 @@ class Restore:
             had, needed = (f"{found.threshold} of {found.shares}" for found in (node, self.contents))
             if had != needed and not self.holdfast and self.contents.seal_type == "shamir":
                 raise RaftError(
-                    f"the snapshot is restored, and {url} stays sealed until it is restarted: OpenBao and Vault go on asking for "
-                    f"{had} shares, and the snapshot needs {needed}. Restart every server, this one first, and unseal each with the "
-                    "snapshot's shares (raft_unseal)",
+                    f"the snapshot is restored, and {url} stays sealed until it is restarted: OpenBao and Vault go on "
+                    f"asking for {had} shares, and the snapshot needs {needed}. Restart every server, this one first, "
+                    "and unseal each with the snapshot's shares (raft_unseal)",
                     needs_restart=True,
                 )
             try:
@@ -502,8 +590,9 @@ class Restore:
                 if refusals.left() > 0:
                     raise
                 raise RaftError(
-                    f"{exc}. These keys do decrypt the snapshot, so {url} still uses the seal configuration that it had before "
-                    "the restore: restart that server, then every other one, and unseal each with the snapshot's shares (raft_unseal)",
+                    f"{exc}. These keys do decrypt the snapshot, so {url} still uses the seal configuration that it "
+                    "had before the restore: restart that server, then every other one, and unseal each with the "
+                    "snapshot's shares (raft_unseal)",
                     needs_restart=True,
                 ) from exc
             return not try_node(client).sealed
@@ -523,7 +612,8 @@ class Restore:
     def _past_restore(self, leader: Node) -> int | None:
         """Return the leader's commit index if it has finished restoring the snapshot, or None.
 
-        The caller waits for all servers to reach this fixed index. The latest index might never be reached while clients keep writing.
+        The caller waits for all servers to reach this fixed index. The latest index might never be reached while
+        clients keep writing.
         """
         now = try_node(self._client(leader.url))  # `leader` may have been read before the restore finished
         return (now.committed_index or 0) if now.is_leader and (self.foreign or self._has_advanced(now)) else None
@@ -533,7 +623,9 @@ class Restore:
         return (node.applied_index or 0) > max((earlier.committed_index or 0 for earlier in self.before), default=0)
 
     def _has_other_id(self, node: Node) -> bool:
-        """Return whether a server reports a different cluster ID than before the restore, and so already runs with the snapshot's data."""
+        """Return whether a server reports a different cluster ID than before the restore, and so already runs with the
+        snapshot's data.
+        """
         return node.cluster_id not in ("", *(earlier.cluster_id for earlier in self.before if earlier.url == node.url))
 
     def _behind(self, nodes: t.Sequence[Node]) -> list[Node]:

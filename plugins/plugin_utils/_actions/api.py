@@ -18,7 +18,8 @@ def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
         return False
     if is_async:
         raise AnsibleActionFail(
-            "with holdfast_api this module runs on the controller, where async has no use: remove async, or set delegate_to"
+            "with holdfast_api this module runs on the controller, where async has no use: remove async, or set "
+            "delegate_to"
         )
     return True
 

@@ -15,5 +15,10 @@ def without_failure(inspection: Values) -> Values:
     """Return the module's result, with a failure turned into the return value `error`."""
     if not inspection.get("failed"):
         return inspection
-    reason = str(inspection.get("module_stderr") or inspection.get("module_stdout") or inspection.get("msg") or "no reason was given")
+    reason = str(
+        inspection.get("module_stderr")
+        or inspection.get("module_stdout")
+        or inspection.get("msg")
+        or "no reason was given"
+    )
     return {"changed": False, "error": " ".join(reason.split())[:MAX_ERROR_LENGTH]}

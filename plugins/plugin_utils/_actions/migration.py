@@ -20,7 +20,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.migrate_stages import Migration
 
-WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_convert", "migration_proof")  # The report needs them in check mode too.
+# The report needs them in check mode too.
+WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_convert", "migration_proof")
 
 
 def in_check_mode(plan: Plan, module: str) -> bool:
@@ -28,7 +29,9 @@ def in_check_mode(plan: Plan, module: str) -> bool:
     return plan.check_mode and module not in WRITING_TEMPORARY_FILES
 
 
-def run_step(plan: Plan, name: str, earlier: PlanResult, run: RunModule, opener: t.Callable[[Clusters, str, Values], Values]) -> Values:
+def run_step(
+    plan: Plan, name: str, earlier: PlanResult, run: RunModule, opener: t.Callable[[Clusters, str, Values], Values]
+) -> Values:
     """Run a step, and return the plan for the tasks that follow it, without the orders of the previous step."""
     lists: Values = {key: [] for key in ("stopping", "starting", "rejoining", "said")}
     cleared: Values = {**earlier, **lists, "keys_due": False, "changed": False, "made": time.time()}

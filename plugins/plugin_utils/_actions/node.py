@@ -20,7 +20,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import PYTHON_PACKAGE
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _forecast
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_options import validate
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_secrets import check_certificate, read_pem, seal_with_keys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_secrets import (
+    check_certificate,
+    read_pem,
+    seal_with_keys,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
@@ -44,7 +48,8 @@ CONTROLLER_OPTIONS = (
     "previous_seal_key_src",
     *(f"{name}_src" for name in TLS),
 )
-# A random key for this run, shared by the forked workers. It keeps secrets from being guessed from the digest in a result.
+# A random key for this run, shared by the forked workers. It keeps secrets from being guessed from the digest in a
+# result.
 SALT = secrets.token_bytes(32)
 
 
@@ -102,8 +107,14 @@ class NodeTask:
             for name in ("auto_join", "pgp_keys", "reboot", "release_checksum")
         )
         if checksum and options["archive"] == "auto":
-            raise RaftError("holdfast_release_checksum is set, but no holdfast_release names a file to verify. Nothing was changed")
-        variables, seen, processor = RunVariables(Templated(self.task_vars, self.templar.template)), options["seen"] or {}, ""
+            raise RaftError(
+                "holdfast_release_checksum is set, but no holdfast_release names a file to verify. Nothing was changed"
+            )
+        variables, seen, processor = (
+            RunVariables(Templated(self.task_vars, self.templar.template)),
+            options["seen"] or {},
+            "",
+        )
         if download.is_download(options["archive"]):
             places = variables.text("holdfast_release_mirror"), variables.text("holdfast_release_key")
             source, processor = (
@@ -121,12 +132,24 @@ class NodeTask:
         contents = {name: read_pem(self.loader, options, name, dry) for name in TLS}
         if not dry:
             check_certificate(options, contents)
-        given: Values = {"version": package.version, "extras": package.extras, "path": "", "release": list(package.release or ())}
+        given: Values = {
+            "version": package.version,
+            "extras": package.extras,
+            "path": "",
+            "release": list(package.release or ()),
+        }
         # With holdfast_reboot, rolling_restart only inspects the host and installs nothing.
         given["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
-        given.update({short: bool(options[f"{name}_src"] or contents[name]) for short, name in (("ca", "tls_ca"), ("tls", "tls_cert"))})
+        given.update(
+            {
+                short: bool(options[f"{name}_src"] or contents[name])
+                for short, name in (("ca", "tls_ca"), ("tls", "tls_cert"))
+            }
+        )
         arguments.update(
-            service_environment=options["service_environment"], seal=seal_with_keys(self.loader, options, dry), audit=options["audit"]
+            service_environment=options["service_environment"],
+            seal=seal_with_keys(self.loader, options, dry),
+            audit=options["audit"],
         )
         arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=given)
         digest = _digest(arguments)
@@ -149,20 +172,26 @@ class NodeTask:
         """Warn of a change that waits for a restart. In check mode, record a start for the later tasks."""
         if result.get("restart") and _forecast.is_users_play(self.task_vars):
             self.warn(
-                f"{self.task_vars['inventory_hostname']} keeps its old configuration and version until the role restarts "
-                "it. --diff shows the change. To apply it, run the role with holdfast_node_restart=true on one "
-                "server at a time, and unseal each"
+                f"{self.task_vars['inventory_hostname']} keeps its old configuration and version until the role "
+                "restarts it. --diff shows the change. To apply it, run the role with holdfast_node_restart=true on "
+                "one server at a time, and unseal each"
             )
         if self.check_mode and "start" in result.get("done", ()):
             address = url(options["api_addr"])
             _forecast.record({"started": [address], "empty": [] if result["has_data"] else [address]})
 
     def _call(self, arguments: Values) -> Values:
-        """Run the module. If the host has no Python for the holdfast server and dnf offers one, install that or plan to."""
+        """Run the module.
+
+        If the host has no Python for the holdfast server and dnf offers one, install that or plan to.
+        """
         done = explain_old_python(self.host.execute(arguments))
         if not (done.get("lacks_python") and self.host.offers(PYTHON_PACKAGE)):
             return done
-        self.warn(f"{self.task_vars['inventory_hostname']} has no Python for the holdfast server, so it gets {PYTHON_PACKAGE} from dnf")
+        self.warn(
+            f"{self.task_vars['inventory_hostname']} has no Python for the holdfast server, so it gets "
+            f"{PYTHON_PACKAGE} from dnf"
+        )
         if self.check_mode or arguments.get("state") == "planned":
             arguments = {**arguments, "_given": {**arguments["_given"], "gets_python": True}}
         else:
@@ -171,6 +200,12 @@ class NodeTask:
 
 
 def _digest(arguments: Values) -> str:
-    """Return a hash of the holdfast_node arguments, to recognize a later task of this run that requests the same configuration."""
-    text = json.dumps({name: value for name, value in arguments.items() if name not in ("state", "restart")}, sort_keys=True, default=str)
+    """Return a hash of the holdfast_node arguments, to recognize a later task of this run that requests the same
+    configuration.
+    """
+    text = json.dumps(
+        {name: value for name, value in arguments.items() if name not in ("state", "restart")},
+        sort_keys=True,
+        default=str,
+    )
     return hmac.new(SALT, text.encode(), hashlib.sha256).hexdigest()

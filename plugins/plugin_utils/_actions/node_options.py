@@ -20,7 +20,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import
 def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> None:
     """Raise RaftError if a server could not run with these options.
 
-    `auto_join` is the expression that the playbooks use for joins. `pgp` is true if a new cluster's unseal keys are encrypted.
+    `auto_join` is the expression that the playbooks use for joins. `pgp` is true if a new cluster's unseal keys are
+    encrypted.
     """
     variables = json.loads(options["service_environment"])
     stanzas = [{key: value for key, value in stanza.items() if value is not None} for stanza in options["retry_join"]]
@@ -28,11 +29,15 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
     found += [f"holdfast_environment: {fault}" for fault in validation.environment_errors(variables)]
     found += [f"holdfast_node_hcl: {fault}" for fault in validation.hcl_errors(options["hcl"], options["settings"])]
     if not found:
-        found = validation.storage_errors(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
+        found = validation.storage_errors(
+            options["storage"], options["postgresql_url"], variables, [stanzas, auto_join]
+        )
     if found:
         raise RaftError(f"the configuration cannot be used: {'; '.join(found)}. Nothing was changed")
     server = package.release.server if package.release else HOLDFAST.name
-    fault = validation.seal_or_audit_error(json.loads(options["seal"]), json.loads(options["audit"]), server, package.version)
+    fault = validation.seal_or_audit_error(
+        json.loads(options["seal"]), json.loads(options["audit"]), server, package.version
+    )
     if fault:
         raise RaftError(f"{fault}. Nothing was changed")
     if package.release:
@@ -52,4 +57,7 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
             if options["archive"] == "auto"
             else 'Build an archive that includes them: make dist EXTRAS="..."'
         )
-        raise RaftError(f"the configuration needs extras that the holdfast archive lacks: {'; '.join(missing)}. Nothing was changed. {way}")
+        raise RaftError(
+            f"the configuration needs extras that the holdfast archive lacks: {'; '.join(missing)}. Nothing was "
+            f"changed. {way}"
+        )

@@ -39,7 +39,10 @@ def read_pem(loader: t.Any, options: Values, name: str, dry: bool) -> str:
 
 
 def seal_with_keys(loader: t.Any, options: Values, dry: bool) -> str:
-    """Return the `seal` option with the static keys from the controller added. In a dry run, a missing key file counts as empty."""
+    """Return the `seal` option with the static keys from the controller added.
+
+    In a dry run, a missing key file counts as empty.
+    """
     seal, path, previous = json.loads(options["seal"]), options["seal_key_src"], options["previous_seal_key_src"]
     static = seal.get("static") or {}
     if "static" not in seal or static.get("current_key") or not path:
@@ -57,15 +60,22 @@ def seal_with_keys(loader: t.Any, options: Values, dry: bool) -> str:
 
 
 def _seal_key(loader: t.Any, path: str) -> str:
-    """Return the text of a static seal key file on the controller. Raise RaftError if it is unreadable or has no valid key."""
+    """Return the text of a static seal key file on the controller.
+
+    Raise RaftError if it is unreadable or has no valid key.
+    """
     try:
         key = vault_files.read(loader, path).decode("utf-8-sig").strip()
     except UnicodeDecodeError:
         key = ""
     except OSError as exc:
-        raise RaftError(f"{path}, the key with which the servers unseal themselves, cannot be read: {exc}. Nothing was changed") from None
+        raise RaftError(
+            f"{path}, the key with which the servers unseal themselves, cannot be read: {exc}. Nothing was changed"
+        ) from None
     if "://" not in key and not seal_key_in(key.encode()):
-        raise RaftError(f"{path} must have its seal key as text, such as the output of openssl rand -hex 32. Nothing was changed")
+        raise RaftError(
+            f"{path} must have its seal key as text, such as the output of openssl rand -hex 32. Nothing was changed"
+        )
     return key
 
 
@@ -81,9 +91,11 @@ def check_certificate(options: Values, contents: dict[str, str]) -> None:
     except MissingLibrary as exc:
         raise RaftError(f"{exc} on the controller. Nothing was changed") from exc
     now = datetime.datetime.now(datetime.timezone.utc)
-    found = certificate.faults(contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now)
+    found = certificate.faults(
+        contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now
+    )
     if found:
         raise RaftError(
-            f"the certificate {options['tls_cert_src'] or 'of tls_cert_content'} was not copied: {'; '.join(found)}. Correct it (or the "
-            "controller's clock), and run again"
+            f"the certificate {options['tls_cert_src'] or 'of tls_cert_content'} was not copied: {'; '.join(found)}. "
+            "Correct it (or the controller's clock), and run again"
         )

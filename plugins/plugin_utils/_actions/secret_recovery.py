@@ -23,7 +23,10 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search imp
 
 
 class RecoveryTask:
-    """One run. `search` takes the items and a time limit, and `progress` the current activity. `display` is Ansible's."""
+    """One run.
+
+    `search` takes the items and a time limit, and `progress` the current activity. `display` is Ansible's.
+    """
 
     def __init__(
         self,
@@ -44,11 +47,16 @@ class RecoveryTask:
         """Recover holdfast_items, and return the task's result."""
         variables = self._variables
         wanted = Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
-        overwrite, journal = variables.flag("holdfast_items_overwrite"), Journal(variables.value("holdfast_plan")["home"], wanted)
+        overwrite, journal = (
+            variables.flag("holdfast_items_overwrite"),
+            Journal(variables.value("holdfast_plan")["home"], wanted),
+        )
         read_table(live.leader)  # A wrong token fails here, before the long search.
         before = parse_time(variables.text("holdfast_items_before"))
         if journal.before and not before:
-            self._display.display(f"Snapshots after that of an interrupted run are not searched. To start again, delete {journal.path}")
+            self._display.display(
+                f"Snapshots after that of an interrupted run are not searched. To start again, delete {journal.path}"
+            )
         chosen = self._search(list(wanted.targets), before or journal.before)
         recovery = Recovery(live, wanted, overwrite, self._report)
         recovery.compare({item: snapshot.items[item] for item, snapshot in chosen.items()}, journal.unfinished)
@@ -78,7 +86,8 @@ class RecoveryTask:
                 journal.begin(before, [one.name for one in recovery.due if one.state == MISSING])
             except OSError as exc:
                 self._display.warning(
-                    f"holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, repeat it with the same snapshot"
+                    f"holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, repeat it with the "
+                    "same snapshot"
                 )
             self._has_written = True
             recovery.write()
@@ -104,6 +113,8 @@ def search_inputs(variables: RunVariables, loader: t.Any) -> tuple[Values, list[
     }
     keys = [inputs.keys(loader, options)]
     if variables.text("holdfast_restore_shares_file"):
-        current = inputs.keys(loader, {**options, **{name: plan["api"][name] for name in ("shares_file", "shares_command")}})
+        current = inputs.keys(
+            loader, {**options, **{name: plan["api"][name] for name in ("shares_file", "shares_command")}}
+        )
         keys += [current] if current.get("shares") and current not in keys else []
     return options, keys

@@ -31,7 +31,10 @@ def fetch_snapshot(
         install("rclone")
         done = {**download(), "changed": True}
     if done.get("needs"):
-        raise RaftError("rclone is not on the PATH of this host, so the stored snapshots cannot be listed. Install the package rclone")
+        raise RaftError(
+            "rclone is not on the PATH of this host, so the stored snapshots cannot be listed. Install the package "
+            "rclone"
+        )
     if done.get("failed"):
         return done
     # Ansible deletes this directory when the playbook ends.
@@ -39,7 +42,9 @@ def fetch_snapshot(
     try:
         fetch_file(done["path"], path)
     except (AnsibleError, OSError) as exc:
-        raise RaftError(f"{done['file']} cannot be copied to {path} on the controller; check the free space there: {exc}") from exc
+        raise RaftError(
+            f"{done['file']} cannot be copied to {path} on the controller; check the free space there: {exc}"
+        ) from exc
     if secure_hash(path, hashlib.sha256) != done["sha256"]:
         raise RaftError(f"{done['file']} was damaged on its way to the controller. Nothing was changed; run again")
     return {**done, "path": path}

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Detection of values that `-e NAME=VALUE` has cut at a space. The shell removes the quotes, and Ansible splits the rest."""
+"""Detection of values that `-e NAME=VALUE` has cut at a space.
+
+The shell removes the quotes, and Ansible splits the rest.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,9 @@ def cut_value_errors() -> list[str]:
 
 
 def cut_value_error(option: str) -> str:
-    """Return an error message with the right quoting if this argument of `-e` cuts one of our values, or an empty string."""
+    """Return an error message with the right quoting if this argument of `-e` cuts one of our values, or an empty
+    string.
+    """
     if option.startswith(("@", "{", "[")):
         return ""
     for assignment, *stray_words in _assignments(option):

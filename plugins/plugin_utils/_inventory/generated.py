@@ -33,11 +33,22 @@ class GeneratedFiles:
         return set(filter(os.path.isfile, self._opened))
 
     def _observe(self, event: str, arguments: tuple[t.Any, ...]) -> None:
-        if event != "open" or isinstance(arguments[0], int) or not arguments[2] & os.O_CREAT or os.path.exists(arguments[0]):
+        if (
+            event != "open"
+            or isinstance(arguments[0], int)
+            or not arguments[2] & os.O_CREAT
+            or os.path.exists(arguments[0])
+        ):
             return
-        if any(frame.f_code.co_filename.endswith(PASSWORD_LOOKUP) for frame, _line in traceback.walk_stack(sys._getframe())):
+        if any(
+            frame.f_code.co_filename.endswith(PASSWORD_LOOKUP) for frame, _line in traceback.walk_stack(sys._getframe())
+        ):
             self._opened.add(os.path.abspath(os.fsdecode(arguments[0])))
 
 
 def _in_default_homes() -> set[str]:
-    return {os.path.join(parent, name) for parent, _directories, names in os.walk(os.path.expanduser(DEFAULT_HOMES)) for name in names}
+    return {
+        os.path.join(parent, name)
+        for parent, _directories, names in os.walk(os.path.expanduser(DEFAULT_HOMES))
+        for name in names
+    }

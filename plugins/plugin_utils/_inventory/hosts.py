@@ -17,9 +17,14 @@ from jinja2 import Undefined
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, listener, overlap, url
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables, absolute, flag, names
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import ROLE_ONLY, role_only_errors, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import (
+    ROLE_ONLY,
+    role_only_errors,
+    variable_errors,
+)
 
-_CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")  # Characters that the server refuses in a node ID.
+# Characters that the server refuses in a node ID.
+_CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,8 +45,8 @@ class Member:
         node_id = _plain(host, values, "holdfast_node_id") or host
         if not node_id.strip() or _CONTROL_CHARACTERS.search(node_id) or len(node_id.encode()) > 255:
             raise AnsibleFilterError(
-                f"the host {host} cannot have the node_id {node_id!r}: give it a holdfast_node_id of 1 to 255 bytes without control "
-                "characters"
+                f"the host {host} cannot have the node_id {node_id!r}: give it a holdfast_node_id of 1 to 255 bytes "
+                "without control characters"
             )
         cluster = _plain(host, values, "holdfast_node_cluster_addr")
         address = url(_plain(host, values, "holdfast_node_api_addr") or _plain(host, values, "ansible_host") or host)
@@ -62,7 +67,10 @@ def check_role_only_variables(host: str, values: Variables) -> None:
 
 
 def preflight_host(member: Member, values: Variables, present: bool) -> dict[str, t.Any]:
-    """Return a server and the facts gathered from its host, as input for raft_preflight. `present` is true if the host is in the play."""
+    """Return a server and the facts gathered from its host, as input for raft_preflight.
+
+    `present` is true if the host is in the play.
+    """
     seen = (values.get("_holdfast_node_seen") or {}) if present else {}
     if unit := (values.get("_hf_unit") or {}).get("status"):
         seen = {"has_data": True, "running": unit.get("ActiveState") == "active"}
@@ -78,7 +86,10 @@ def preflight_host(member: Member, values: Variables, present: bool) -> dict[str
 
 
 def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
-    """Return a message for each pair of servers that share a setting that must be unique. Each message names both hosts."""
+    """Return a message for each pair of servers that share a setting that must be unique.
+
+    Each message names both hosts.
+    """
     claims: dict[tuple[str, str], list[tuple[str, Endpoint, str]]] = {}
     for member, values in servers:
         for kind, place, value, label in _unique_settings(member, values):
@@ -88,7 +99,11 @@ def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
         for number, (host, value, label) in enumerate(given):
             for other, other_value, other_label in given[number + 1 :]:
                 if value == other_value or (kind == "listener" and overlap(value, other_value)):
-                    found.append(f"{host} ({label}) and {other} ({other_label})" if host != other else f"{host} ({label}, {other_label})")
+                    found.append(
+                        f"{host} ({label}) and {other} ({other_label})"
+                        if host != other
+                        else f"{host} ({label}, {other_label})"
+                    )
     found += _shared(servers)
     return list(dict.fromkeys(found))
 
@@ -109,7 +124,9 @@ def _check(host: str, values: Variables) -> None:
 
 
 def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
-    """Yield a message for each pair of hosts that share an installation directory on one machine but need different holdfast_extras."""
+    """Yield a message for each pair of hosts that share an installation directory on one machine but need different
+    holdfast_extras.
+    """
     first: dict[tuple[str, str], tuple[str, list[str]]] = {}
     for member, values in servers:
         prefix = str(values.get("holdfast_node_prefix") or "/opt/holdfast")
@@ -120,7 +137,10 @@ def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
 
 
 def _unique_settings(member: Member, values: Variables) -> t.Iterator[tuple[str, str, Endpoint, str]]:
-    """Yield the type, machine, value and label of each setting that must be unique. The machine is empty for cluster-wide settings."""
+    """Yield the type, machine, value and label of each setting that must be unique.
+
+    The machine is empty for cluster-wide settings.
+    """
     machine = _machine(member.host, values)
     api = endpoint(member.url)
     cluster = endpoint(member.cluster_addr, api[1] + 1)
@@ -133,18 +153,25 @@ def _unique_settings(member: Member, values: Variables) -> t.Iterator[tuple[str,
     if service := str(values.get("holdfast_service") or ""):
         yield "service", machine, (service, 0), f"holdfast_service {service}"
         return
-    for label, default in (("holdfast_node_config_dir", "/etc/holdfast"), ("holdfast_node_data_dir", "/var/lib/holdfast")):
+    for label, default in (
+        ("holdfast_node_config_dir", "/etc/holdfast"),
+        ("holdfast_node_data_dir", "/var/lib/holdfast"),
+    ):
         path = f"{str(values.get(label) or default).rstrip('/')}/{values.get('holdfast_node_instance') or 'default'}"
         yield "directory", machine, (path, 0), f"{label}/holdfast_node_instance {path}"
 
 
 def _plain(host: str, values: Variables, name: str) -> str:
-    """Return an inventory variable as a string. Raise AnsibleFilterError for a template that only a running task could evaluate."""
+    """Return an inventory variable as a string.
+
+    Raise AnsibleFilterError for a template that only a running task could evaluate.
+    """
     value = values.get(name)
     if isinstance(value, Undefined) or "{{" in str(value):
         raise AnsibleFilterError(
-            f"{name} of the host {host} cannot be read: the playbooks know every server from the inventory alone, without hostvars and "
-            "facts. Nothing was changed. Use a plain value, or variables of the host itself, such as {{ ansible_host }}"
+            f"{name} of the host {host} cannot be read: the playbooks know every server from the inventory alone, "
+            "without hostvars and facts. Nothing was changed. Use a plain value, or variables of the host itself, such "
+            "as {{ ansible_host }}"
         )
     return "" if value is None else str(value)
 
@@ -158,9 +185,15 @@ def _certificate_names(values: Variables, address: str) -> list[str]:
 
 
 def _machine(host: str, values: Variables) -> str:
-    """Return a key that identifies a host's machine. Inventory hosts on the same machine share its ports and directories."""
+    """Return a key that identifies a host's machine.
+
+    Inventory hosts on the same machine share its ports and directories.
+    """
     connection = str(values.get("ansible_connection") or "ssh")
     if connection == "local":
         return "local"
     address = endpoint(str(values.get("ansible_host") or host), 0)[0]
-    return f"{'ssh' if connection in ('smart', 'paramiko', 'paramiko_ssh') else connection} {address} {values.get('ansible_port') or 22}"
+    return (
+        f"{'ssh' if connection in ('smart', 'paramiko', 'paramiko_ssh') else connection} {address} "
+        f"{values.get('ansible_port') or 22}"
+    )

@@ -27,9 +27,9 @@ IMPORT_KEYWORDS = ("import_playbook", "ansible.builtin.import_playbook", "ansibl
 class Invocation:
     """The user's playbooks in this run.
 
-    `directories` has those of the playbooks that import ours, directly or through others. `is_direct` is true if the run
-    has no other purpose than our playbooks. That includes files with only plain imports for one cluster, such as the jobs
-    of AWX. `groups` has the values of holdfast_group in the imports.
+    `directories` has those of the playbooks that import ours, directly or through others. `is_direct` is true if the
+    run has no other purpose than our playbooks. That includes files with only plain imports for one cluster, such as
+    the jobs of AWX. `groups` has the values of holdfast_group in the imports.
     """
 
     directories: list[str] = dataclasses.field(default_factory=list)
@@ -47,7 +47,9 @@ def read_invocation(loader: DataLoader) -> Invocation:
     return invocation
 
 
-def _follow(loader: DataLoader, name: str, directory: pathlib.Path, variables: dict[str, t.Any], invocation: Invocation) -> bool:
+def _follow(
+    loader: DataLoader, name: str, directory: pathlib.Path, variables: dict[str, t.Any], invocation: Invocation
+) -> bool:
     """Add the playbook `name` to the invocation, and return whether it may lead to one of ours."""
     path = directory / name
     if name.startswith("holdfast.raft.") or _is_in_this_collection(path):
@@ -80,7 +82,10 @@ def _render(name: str, variables: t.Mapping[str, t.Any]) -> str:
 
 
 def _is_in_this_collection(playbook: pathlib.Path) -> bool:
-    """Return whether a file is one of our playbooks. It may be in a clone, while the plugins are installed elsewhere."""
+    """Return whether a file is one of our playbooks.
+
+    It may be in a clone, while the plugins are installed elsewhere.
+    """
     directory = playbook.parent.resolve()
     return directory.name == "playbooks" and (directory.parent / "plugins/lookup/cluster_hosts.py").is_file()
 

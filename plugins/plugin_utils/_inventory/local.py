@@ -27,12 +27,19 @@ WILDCARDS = ("", "0.0.0.0", "::")
 
 
 def local_defaults(host: str, values: Variables) -> dict[str, t.Any]:
-    """Return the variables that holdfast_local_dir implies for `host`, except those that `values` sets. Without it, there are none."""
+    """Return the variables that holdfast_local_dir implies for `host`, except those that `values` sets.
+
+    Without it, there are none.
+    """
     if not _is_set(given := values.get(VARIABLE)):
         return {}
     if not isinstance(given, str) or os.path.realpath(directory := absolute(given)) == "/":
-        raise AnsibleFilterError(f"{VARIABLE} must be a directory for the test cluster, such as /tmp/cluster, not {given}")
-    api, cluster, listen = (values.get(f"holdfast_node_{name}") for name in ("api_addr", "cluster_addr", "listen_address"))
+        raise AnsibleFilterError(
+            f"{VARIABLE} must be a directory for the test cluster, such as /tmp/cluster, not {given}"
+        )
+    api, cluster, listen = (
+        values.get(f"holdfast_node_{name}") for name in ("api_addr", "cluster_addr", "listen_address")
+    )
     if _is_set(api):
         address, port = endpoint(url(api))
     elif _is_set(listen):
@@ -59,7 +66,8 @@ def local_defaults(host: str, values: Variables) -> dict[str, t.Any]:
 def loopback_endpoint(directory: str, host: str) -> tuple[str, int]:
     """Return a loopback address and an API port that depend only on the cluster's directory and the host's name.
 
-    There are over 60 billion combinations, so the servers of all clusters on a machine differ without a record of who has which.
+    There are over 60 billion combinations, so the servers of all clusters on a machine differ without a record of who
+    has which.
     """
     digest = hashlib.sha256(os.fsencode(f"{os.path.realpath(directory)}\0{host}")).digest()
     address = f"127.{1 + digest[0] % 254}.{digest[1]}.{1 + digest[2] % 254}"
@@ -104,7 +112,9 @@ class HostsWithLocalDefaults(t.Mapping[str, Variables]):
     def __getitem__(self, host: str) -> Variables:
         if host not in self._completed:
             values = self._hostvars[host]
-            self._completed[host] = WithLocalDefaults(host, values) if not isinstance(values, Undefined) and VARIABLE in values else values
+            self._completed[host] = (
+                WithLocalDefaults(host, values) if not isinstance(values, Undefined) and VARIABLE in values else values
+            )
         return self._completed[host]
 
     def __iter__(self) -> t.Iterator[str]:
@@ -115,7 +125,10 @@ class HostsWithLocalDefaults(t.Mapping[str, Variables]):
 
 
 def _is_set(value: t.Any) -> bool:
-    """Return whether a variable has a value. One that cannot be templated counts as set, so that its own error is reported."""
+    """Return whether a variable has a value.
+
+    One that cannot be templated counts as set, so that its own error is reported.
+    """
     return isinstance(value, Undefined) or value not in ("", None)
 
 

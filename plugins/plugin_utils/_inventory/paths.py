@@ -30,8 +30,8 @@ Environment = t.Mapping[str, str]
 class Keys:
     """The files or commands that supply the unseal keys and the token. This holds no secret.
 
-    `apart` is true if the token is given separately, in a holdfast_token* variable or the environment. Otherwise the root token that is
-    stored with the unseal keys is used.
+    `apart` is true if the token is given separately, in a holdfast_token* variable or the environment. Otherwise the
+    root token that is stored with the unseal keys is used.
     """
 
     shares_file: str
@@ -50,7 +50,8 @@ class Keys:
         return cls(file, command, file, command, apart=False)
 
     def together(self) -> Keys:
-        """Return a copy of these key locations that uses the root token stored with the unseal keys, instead of a separate token.
+        """Return a copy of these key locations that uses the root token stored with the unseal keys, instead of a
+        separate token.
 
         A cluster that this run initialized has no other token.
         """
@@ -74,8 +75,9 @@ class Keys:
 class Certificates:
     """The locations of the API's certificates.
 
-    `ca` is the CA certificate that the hosts get. `trusted` is the one with which the controller verifies servers; if it is empty, the
-    system's CAs are used. `kept` is true if this collection issues the certificates, and `own_ca` if it also manages their CA.
+    `ca` is the CA certificate that the hosts get. `trusted` is the one with which the controller verifies servers; if
+    it is empty, the system's CAs are used. `kept` is true if this collection issues the certificates, and `own_ca` if
+    it also manages their CA.
     """
 
     directory: str
@@ -88,26 +90,40 @@ class Certificates:
     def of(cls, given: RunVariables, home: str, ours: bool, environment: Environment) -> Certificates:
         """Derive the paths of the CA and certificates on the controller from the run's variables.
 
-        `ours` is false for unmanaged servers, whose owner issues their certificates. With external certificates, the system's CAs are
-        used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If the controller lacks the cluster's CA file,
-        BAO_CACERT or VAULT_CACERT is used.
+        `ours` is false for unmanaged servers, whose owner issues their certificates. With external certificates, the
+        system's CAs are used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If the controller
+        lacks the cluster's CA file, BAO_CACERT or VAULT_CACERT is used.
         """
         directory = _existing(given.path("holdfast_pki_dir", f"{home}/pki"))
-        kept, injected, own = given.flag("holdfast_pki", ours), _client_variable(environment, "CACERT"), f"{directory}/ca.pem"
+        kept, injected, own = (
+            given.flag("holdfast_pki", ours),
+            _client_variable(environment, "CACERT"),
+            f"{directory}/ca.pem",
+        )
         default = own if kept or injected or os.path.isfile(own) else ""
-        ca = given.path("holdfast_ca_cert", default) if kept or not given.has("holdfast_ca_cert") else given.path("holdfast_ca_cert")
+        ca = (
+            given.path("holdfast_ca_cert", default)
+            if kept or not given.has("holdfast_ca_cert")
+            else given.path("holdfast_ca_cert")
+        )
         trusted = injected if injected and ca and not os.path.isfile(ca) else ca
         return cls(directory, ca, trusted, kept, own_ca=kept and ca == own)
 
     @property
     def known(self) -> bool:
-        """Return whether the controller has a CA with which to verify the servers' certificates. If not, no token may be sent."""
+        """Return whether the controller has a CA with which to verify the servers' certificates.
+
+        If not, no token may be sent.
+        """
         return not self.trusted or os.path.isfile(self.trusted)
 
 
 @dataclasses.dataclass(frozen=True)
 class ControllerPaths:
-    """All of a cluster's paths on the controller. `state` is the directory that holds everything of a local test cluster."""
+    """All of a cluster's paths on the controller.
+
+    `state` is the directory that holds everything of a local test cluster.
+    """
 
     home: str
     secrets: str
@@ -131,7 +147,8 @@ class ControllerPaths:
             certificates=Certificates.of(given, home, ours, environment),
             snapshots=snapshots,
             state=state,
-            old_keys=given.path("holdfast_old_keys_dir") or _old_keys([home, os.path.dirname(keys.shares_file), snapshots], state),
+            old_keys=given.path("holdfast_old_keys_dir")
+            or _old_keys([home, os.path.dirname(keys.shares_file), snapshots], state),
         )
 
     @property
@@ -165,13 +182,18 @@ class ControllerPaths:
         return f"{self.secrets}/{PREVIOUS_KEY_FILE}"
 
     def unsaved(self, occasion: str, paths: t.Collection[str]) -> list[dict[str, str]]:
-        """Return the copies to make (`src` and `dest`) so that each key file in `paths` has a backup in the directory of old keys.
+        """Return the copies to make (`src` and `dest`) so that each key file in `paths` has a backup in the directory
+        of old keys.
 
         `occasion` becomes part of the copy's name, as in `before-<occasion>-<time>.keys.json`.
         """
         stem = f"{self.old_keys}/before-{occasion}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
         saved = glob.glob(f"{glob.escape(self.old_keys)}/*")
-        endings = {self.keys.shares_file: "keys.json", self.seal_key: "seal.key", self.previous_seal_key: PREVIOUS_KEY_FILE}
+        endings = {
+            self.keys.shares_file: "keys.json",
+            self.seal_key: "seal.key",
+            self.previous_seal_key: PREVIOUS_KEY_FILE,
+        }
         return [
             {"src": path, "dest": f"{stem}.{endings[path]}"}
             for path in paths
@@ -209,7 +231,9 @@ def _may_use_playbook_dir(path: str) -> bool:
 
 
 def _existing(path: str) -> str:
-    """Return the variant of `path` that exists, so that all playbooks find the keys that one stored below playbook_dir."""
+    """Return the variant of `path` that exists, so that all playbooks find the keys that one stored below
+    playbook_dir.
+    """
     return next(filter(os.path.exists, playbook_dir_variants(path)), path)
 
 

@@ -4,7 +4,8 @@
 
 """A check for variables that are set but cannot be templated.
 
-Without it they would count as unset: before ansible-core 2.19, the `default` filter also hides an undefined name deep inside a value.
+Without it they would count as unset: before ansible-core 2.19, the `default` filter also hides an undefined name deep
+inside a value.
 """
 
 from __future__ import annotations
@@ -26,13 +27,18 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 DEFAULTS = pathlib.Path(__file__).resolve().parents[3] / "roles" / "holdfast_node" / "defaults" / "main.yml"
 UNDEFINED = re.compile(r"'([^']+)' is undefined|has no attribute '([^']+)'")
 # The errors of the lookups file, template, unvault and others. Only the file's name is repeated from them.
-MISSING_FILE = re.compile(r"""(?:access(?:ing)? the file|file matching) ['"]([^'"\n]+)['"]|template file '?([^'\n]+?)'? could not""")
+MISSING_FILE = re.compile(
+    r"""(?:access(?:ing)? the file|file matching) ['"]([^'"\n]+)['"]|template file '?([^'\n]+?)'? could not"""
+)
 LOOKUP = re.compile(r"""(?:lookup plugin|The) '([\w.]+)'(?: lookup| failed|\. Error)""")
 LATER = ("holdfast_plan", "holdfast_api")  # The playbooks define these after their first step.
 
 
 def check_templates(templar: t.Any, host: str, variables: Variables, names: t.Iterable[str]) -> None:
-    """Raise RaftError if one of the named variables cannot be templated. `variables` are the host's, not yet templated."""
+    """Raise RaftError if one of the named variables cannot be templated.
+
+    `variables` are the host's, not yet templated.
+    """
     # A value may refer to a default of the role. Only its presence matters here.
     templar = templar.copy_with_new_env(available_variables={**role_defaults(), **variables})
     for name in sorted(set(names) & set(variables)):
@@ -40,7 +46,9 @@ def check_templates(templar: t.Any, host: str, variables: Variables, names: t.It
         if error and (reason := _reason(error)):
             entry = _failing_entry(templar, name, variables[name], variables, {name})
             location = f" The error is in {entry}." if entry != name else ""
-            raise RaftError(f"the variable {name} of the host {host} is set, but {reason}.{location} Nothing was changed")
+            raise RaftError(
+                f"the variable {name} of the host {host} is set, but {reason}.{location} Nothing was changed"
+            )
 
 
 def referenced_names(value: t.Any) -> set[str]:
@@ -75,7 +83,10 @@ def _error_of(templar: t.Any, value: t.Any) -> AnsibleError | None:
 
 
 def _failing_entry(templar: t.Any, label: str, value: t.Any, variables: Variables, visited: set[str]) -> str:
-    """Return the label of the smallest part of a value that cannot be templated. It may be in a variable that it uses."""
+    """Return the label of the smallest part of a value that cannot be templated.
+
+    It may be in a variable that it uses.
+    """
     candidates = [(f"{label}, {part_label}", part) for part_label, part in _parts(value)]
     if isinstance(value, str):
         names = (referenced_names(value) & set(variables)) - visited - {"hostvars", "vars"}
@@ -92,8 +103,8 @@ def _missing_file_reason(file: str) -> str:
     if os.path.isabs(file) and not pathlib.Path(file).resolve().is_relative_to(PLAYBOOKS):
         return reason
     return (
-        f"{reason}. In a collection's playbook, relative paths and playbook_dir start inside the collection. Start the path "
-        "from inventory_dir, as in lookup('file', inventory_dir ~ '/../files/NAME')"
+        f"{reason}. In a collection's playbook, relative paths and playbook_dir start inside the collection. Start the "
+        "path from inventory_dir, as in lookup('file', inventory_dir ~ '/../files/NAME')"
     )
 
 
@@ -102,18 +113,24 @@ def _reason(error: AnsibleError) -> str:
 
     Return an empty string if the value is `omit`, or only refers to a variable that is defined later in the run.
     """
-    if type(error).__name__ == "AnsibleValueOmittedError":  # The value is `omit`. The class is new in ansible-core 2.19.
+    # The value is `omit`. The class is new in ansible-core 2.19.
+    if type(error).__name__ == "AnsibleValueOmittedError":
         return ""
     found = UNDEFINED.search(str(error))
     if not (found and isinstance(error, AnsibleUndefinedVariable)):
         if file := MISSING_FILE.search(str(error)):
             return _missing_file_reason(file[1] or file[2])
         if lookup := LOOKUP.search(str(error)):
-            return f"cannot be templated, because the lookup {lookup[1]} failed: check its arguments, and the Ansible Vault password"
+            return (
+                f"cannot be templated, because the lookup {lookup[1]} failed: check its arguments, and the Ansible "
+                "Vault password"
+            )
         return "cannot be templated: check its syntax, its filters and lookups, and the Ansible Vault password"
     missing = found[1] or found[2]
     if missing == "identity":
-        return "it needs identity, which is undefined: mark the text with !unsafe if its template is meant for the server"
+        return (
+            "it needs identity, which is undefined: mark the text with !unsafe if its template is meant for the server"
+        )
     return "" if missing in LATER else f"it needs {missing}, which is undefined: define that, or correct its name"
 
 

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Warnings about variables that look like the collection's but have no effect, with the name that was probably meant. No I/O."""
+"""Warnings about variables that look like the collection's but have no effect, with the name that was probably meant.
+
+No I/O.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,14 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables
 # Results that a job passes to the later jobs of a workflow, and the variables of awx/configure.yml.
 OTHER_PREFIXES = ("holdfast_result_", "holdfast_awx_")
 # The inventory plugin sets these together on each host.
-INVENTORY_FACTS = {"holdfast_role", "holdfast_voter", "holdfast_leader", "holdfast_healthy", "holdfast_sealed", "holdfast_version"}
+INVENTORY_FACTS = {
+    "holdfast_role",
+    "holdfast_voter",
+    "holdfast_leader",
+    "holdfast_healthy",
+    "holdfast_sealed",
+    "holdfast_version",
+}
 INTERNAL = {"holdfast_api", "holdfast_plan", "holdfast_state_dir", "holdfast_node_restart_pending"}
 # Common guesses that do not resemble the right name.
 GUESSES = {
@@ -55,7 +65,9 @@ def ignored_variable_warnings(names: t.Iterable[str]) -> list[str]:
     found = []
     for name in sorted(given - known() - facts):
         meant = suggestion(name)
-        advice = f"did you mean {meant}?" if meant else "see docs/variables.md. If it is your own, give it another prefix"
+        advice = (
+            f"did you mean {meant}?" if meant else "see docs/variables.md. If it is your own, give it another prefix"
+        )
         found.append(f"{name} is not a variable of holdfast.raft and is ignored; {advice}")
     if "holdfast_data_dir" in given and "holdfast_service" not in given:
         found.append("holdfast_data_dir is ignored without holdfast_service; did you mean holdfast_node_data_dir?")

@@ -17,8 +17,8 @@ PRODUCT_GROUPS = ("openbao", "vault")
 def group_of(groups: t.Mapping[str, t.Sequence[str]], given: str = "") -> str:
     """Return the inventory group of the cluster.
 
-    That is `given` (holdfast_group) if it is set, and otherwise holdfast. If holdfast has no hosts and exactly one of the groups openbao
-    and vault has, that group is used.
+    That is `given` (holdfast_group) if it is set, and otherwise holdfast. If holdfast has no hosts and exactly one of
+    the groups openbao and vault has, that group is used.
     """
     others = [name for name in PRODUCT_GROUPS if groups.get(name)]
     return given or (others[0] if len(others) == 1 and not groups.get(DEFAULT_GROUP) else DEFAULT_GROUP)
@@ -31,23 +31,31 @@ def unmanaged_error(group: str, given: str, service: str, installs: bool) -> str
     """
     if service and installs:
         return (
-            f"somebody else has installed the servers of the group {group} (holdfast_service={service}), and this playbook installs and "
-            f"removes servers of holdfast; nothing was changed. These playbooks work with unmanaged servers: {UNMANAGED_PLAYBOOKS}"
+            f"somebody else has installed the servers of the group {group} (holdfast_service={service}), and this "
+            "playbook installs and removes servers of holdfast; nothing was changed. These playbooks work with "
+            f"unmanaged servers: {UNMANAGED_PLAYBOOKS}"
         )
     if not service and not given and group in PRODUCT_GROUPS:
         return (
-            f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If they exist already, "
-            f"set holdfast_service to their systemd unit, such as {group}. For new ones set holdfast_release to their version. For "
-            f"servers of holdfast, call the group holdfast, or give -e holdfast_group={group}"
+            f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If "
+            f"they exist already, set holdfast_service to their systemd unit, such as {group}. For new ones set "
+            "holdfast_release to their version. For servers of holdfast, call the group holdfast, or give -e "
+            f"holdfast_group={group}"
         )
     return ""
 
 
 def unit_error(seen: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
-    """Return the reason why a systemd unit cannot be restarted, or an empty string. `seen` is the result of systemd_service."""
+    """Return the reason why a systemd unit cannot be restarted, or an empty string.
+
+    `seen` is the result of systemd_service.
+    """
     status = seen.get("status") or {}
     if not status:
-        return f"the service {unit} cannot be inspected ({str(seen.get('msg') or 'systemd reports no status for it').rstrip('.')})"
+        return (
+            f"the service {unit} cannot be inspected "
+            f"({str(seen.get('msg') or 'systemd reports no status for it').rstrip('.')})"
+        )
     state = status.get("LoadState", "not-found")
     if state != "loaded":
         return f"there is no service {unit} that systemd could start ({state}); set holdfast_service to its name"

@@ -17,7 +17,12 @@ from ansible.parsing.dataloader import DataLoader
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import referenced_names
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import PREFIX, ROLE_ONLY, known, role_only_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import (
+    PREFIX,
+    ROLE_ONLY,
+    known,
+    role_only_errors,
+)
 
 FOLDERS = ("group_vars", "host_vars")
 NOT_SETTINGS = {"holdfast_api", "holdfast_plan", *ROLE_ONLY}  # These are for the user's own plays.
@@ -36,7 +41,11 @@ INVENTORY_ONLY = (
 
 def import_warnings(names: t.Collection[str]) -> list[str]:
     """Return a warning for each variable that has no effect, or only a part of it, in the `vars` of an import."""
-    warnings = [f"{name} does not work in the vars of import_playbook; set it in the inventory" for name in INVENTORY_ONLY if name in names]
+    warnings = [
+        f"{name} does not work in the vars of import_playbook; set it in the inventory"
+        for name in INVENTORY_ONLY
+        if name in names
+    ]
     return warnings + role_only_errors(names)
 
 
@@ -64,13 +73,15 @@ class UnseenVariables:
     def message(self, inventory_dir: str) -> str:
         """Return the names of the unseen variables with their files and the remedy, or an empty string."""
         findings = [f"{', '.join(sorted(names))} in {file}" for file, names in sorted(self._names_by_file.items())]
-        findings += [f"any settings in {file}, which cannot be read or decrypted" for file in sorted(self._unreadable_files)]
+        findings += [
+            f"any settings in {file}, which cannot be read or decrypted" for file in sorted(self._unreadable_files)
+        ]
         if not findings:
             return ""
         return (
-            f"The playbooks of holdfast.raft cannot see {'; '.join(findings)}. Ansible gives a collection's playbook only the "
-            f"group_vars and host_vars beside the inventory. Move these variables to that folder in {inventory_dir}, or link "
-            "the folder there; see docs/own-repository.md"
+            f"The playbooks of holdfast.raft cannot see {'; '.join(findings)}. Ansible gives a collection's playbook "
+            "only the group_vars and host_vars beside the inventory. Move these variables to that folder in "
+            f"{inventory_dir}, or link the folder there; see docs/own-repository.md"
         )
 
     def _search_host(self, directory: str, host: str) -> None:
@@ -92,7 +103,8 @@ class UnseenVariables:
                 continue
             self.has_settings |= name in settings
             sources = [file for file, content in files.items() if name in content]
-            for file in sources or [f"the group_vars or host_vars of {directory}"]:  # Another vars plugin has loaded it.
+            # Another vars plugin has loaded it.
+            for file in sources or [f"the group_vars or host_vars of {directory}"]:
                 self._names_by_file.setdefault(file, set()).add(name)
 
     def _variables_beside(self, directory: str, host: str) -> dict[str, t.Any]:

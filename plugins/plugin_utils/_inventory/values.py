@@ -38,13 +38,14 @@ def names(value: t.Any) -> list[str]:
 def absolute(path: str | None) -> str:
     """Return `path` as an absolute path, starting at ansible-playbook's working directory.
 
-    Modules on the controller run in the playbook's directory instead. Raise AnsibleFilterError if `~` cannot be expanded, as for a user
-    without a name in a container.
+    Modules on the controller run in the playbook's directory instead. Raise AnsibleFilterError if `~` cannot be
+    expanded, as for a user without a name in a container.
     """
     found = os.path.expanduser(path) if path else ""
     if found.startswith("~"):
         raise AnsibleFilterError(
-            f"{UNKNOWN_HOME.format(path)}: set holdfast_home to the directory for the cluster's keys and certificates on the controller"
+            f"{UNKNOWN_HOME.format(path)}: set holdfast_home to the directory for the cluster's keys and certificates "
+            "on the controller"
         )
     return os.path.abspath(found) if found else ""
 
@@ -68,7 +69,10 @@ class RunVariables:
         return str(self._values.get(name)).strip().lower() in ("false", "no", "off")
 
     def has_list(self, name: str) -> bool:
-        """Return whether the variable is a list, even an empty one. Empty text, as from a lookup that found nothing, is not."""
+        """Return whether the variable is a list, even an empty one.
+
+        Empty text, as from a lookup that found nothing, is not.
+        """
         return isinstance(self._values.get(name), list)
 
     def value(self, name: str) -> t.Any:

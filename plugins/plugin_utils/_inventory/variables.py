@@ -20,7 +20,8 @@ from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 class Setting(t.NamedTuple):
     """The description of one playbook variable.
 
-    `playbooks` lists the playbooks that use it, `default` describes its default, and `least` is the minimum of a number.
+    `playbooks` lists the playbooks that use it, `default` describes its default, and `least` is the minimum of a
+    number.
     """
 
     kind: str
@@ -37,15 +38,15 @@ SETTINGS = {
     # The cluster
     "holdfast_group": Setting(
         "str",
-        "The inventory group of the cluster's servers. Set it with `-e` or in the `vars` of `import_playbook`, or make your group a "
-        "child of holdfast instead. If the group holdfast has no hosts and exactly one of "
-        "openbao and vault has, that group is used.",
+        "The inventory group of the cluster's servers. Set it with `-e` or in the `vars` of `import_playbook`, or "
+        "make your group a child of holdfast instead. If the group holdfast has no hosts and exactly one of openbao "
+        "and vault has, that group is used.",
         default="holdfast",
     ),
     "holdfast_service": Setting(
         "str",
-        "The systemd unit of the servers, such as vault, if they were installed without this collection. The playbooks then install "
-        "nothing and leave the servers' files unchanged.",
+        "The systemd unit of the servers, such as vault, if they were installed without this collection. The "
+        "playbooks then install nothing and leave the servers' files unchanged.",
     ),
     "holdfast_data_dir": Setting(
         "str",
@@ -58,23 +59,28 @@ SETTINGS = {
     ),
     "holdfast_local_dir": Setting(
         "path",
-        "Run a [test cluster](molecule.md) on the controller, without root or systemd, and keep all its files in this directory. Set it "
-        "in the inventory, with `ansible_connection: local`.",
+        "Run a [test cluster](molecule.md) on the controller, without root or systemd, and keep all its files in this "
+        "directory. Set it in the inventory, with `ansible_connection: local`.",
     ),
     # Files on the controller
-    "holdfast_home": Setting("path", "Directory of keys, certificates and snapshots, on the controller.", default="~/.holdfast/NAME"),
-    "holdfast_secrets_dir": Setting("path", "Directory of the key file and the static seal key.", default="secrets in holdfast_home"),
+    "holdfast_home": Setting(
+        "path", "Directory of keys, certificates and snapshots, on the controller.", default="~/.holdfast/NAME"
+    ),
+    "holdfast_secrets_dir": Setting(
+        "path", "Directory of the key file and the static seal key.", default="secrets in holdfast_home"
+    ),
     "holdfast_shares_file": Setting(
         "path", "File with the unseal or recovery keys and the root token.", default="init.json in holdfast_secrets_dir"
     ),
     "holdfast_shares_command": Setting(
         "list",
-        "A command that stores the keys instead of a file. Its last argument is `store`, with the keys on standard input, or `read`. "
-        "If it has no keys yet, `read` must print nothing and exit with status 0.",
+        "A command that stores the keys instead of a file. Its last argument is `store`, with the keys on standard "
+        "input, or `read`. If it has no keys yet, `read` must print nothing and exit with status 0.",
     ),
     "holdfast_allow_ephemeral": Setting(
         "bool",
-        "Allow an AWX job to write snapshots, certificates and the keys of a new throw-away cluster to a path that ends with the job.",
+        "Allow an AWX job to write snapshots, certificates and the keys of a new throw-away cluster to a path that "
+        "ends with the job.",
         f"{BUILD}, rotate_certificates, snapshot, restore, decommission, rekey",
         "false",
     ),
@@ -98,10 +104,16 @@ SETTINGS = {
         "A token for the API; BAO_TOKEN or VAULT_TOKEN in the environment also works.",
         default="the stored root token",
     ),
-    "holdfast_token_file": Setting("path", "A file with the token, alone or as `root_token` in JSON. Overrides holdfast_token."),
-    "holdfast_token_command": Setting("list", "A command that prints the token when its last argument is `read`. Overrides the other two."),
+    "holdfast_token_file": Setting(
+        "path", "A file with the token, alone or as `root_token` in JSON. Overrides holdfast_token."
+    ),
+    "holdfast_token_command": Setting(
+        "list", "A command that prints the token when its last argument is `read`. Overrides the other two."
+    ),
     # Certificates
-    "holdfast_pki": Setting("bool", "Whether the controller issues and renews the certificates of the API.", BUILD, "true"),
+    "holdfast_pki": Setting(
+        "bool", "Whether the controller issues and renews the certificates of the API.", BUILD, "true"
+    ),
     "holdfast_ca_cert": Setting(
         "path",
         "The CA of the API's certificates. If it is in the system's trust store, holdfast_pki=false is enough.",
@@ -112,9 +124,15 @@ SETTINGS = {
         "The name to expect in every server's certificate, if the certificates do not have the servers' own addresses.",
         default="the host in each server's address",
     ),
-    "holdfast_tls_cert": Setting("path", "A host's certificate from an external CA.", CHANGE, "HOST.pem in holdfast_pki_dir"),
-    "holdfast_tls_key": Setting("path", "The private key of holdfast_tls_cert.", CHANGE, "HOST.key in holdfast_pki_dir"),
-    "holdfast_pki_new_ca": Setting("bool", "Replace the CA of a cluster. All clients must get the new one.", BUILD, "false"),
+    "holdfast_tls_cert": Setting(
+        "path", "A host's certificate from an external CA.", CHANGE, "HOST.pem in holdfast_pki_dir"
+    ),
+    "holdfast_tls_key": Setting(
+        "path", "The private key of holdfast_tls_cert.", CHANGE, "HOST.key in holdfast_pki_dir"
+    ),
+    "holdfast_pki_new_ca": Setting(
+        "bool", "Replace the CA of a cluster. All clients must get the new one.", BUILD, "false"
+    ),
     "holdfast_rotate": Setting(
         "str",
         "What to rotate. Rotating the CA takes three runs.",
@@ -125,12 +143,16 @@ SETTINGS = {
     # A new cluster
     "holdfast_secret_shares": Setting(
         "int",
-        "Number of unseal keys or, with holdfast_seal, of recovery keys. If it is not set, rekey keeps the current number.",
+        "Number of unseal keys or, with holdfast_seal, of recovery keys. If it is not set, rekey keeps the current "
+        "number.",
         f"{BUILD}, rekey",
         "5",
     ),
     "holdfast_secret_threshold": Setting(
-        "int", "Number of keys that are needed together. If it is not set, rekey keeps the current number.", f"{BUILD}, rekey", "3"
+        "int",
+        "Number of keys that are needed together. If it is not set, rekey keeps the current number.",
+        f"{BUILD}, rekey",
+        "3",
     ),
     "holdfast_pgp_keys": Setting(
         "list",
@@ -141,12 +163,14 @@ SETTINGS = {
     # The servers' software and configuration
     "holdfast_release": Setting(
         "path",
-        "The [release](releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or the URL or path of a "
-        ".tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
+        "The [release](releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or the URL or "
+        "path of a .tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
         f"{CHANGE}, drill",
         "holdfast is installed",
     ),
-    "holdfast_release_mirror": Setting("str", "The URL above the directories of the versions.", f"{CHANGE}, drill", "the publisher's"),
+    "holdfast_release_mirror": Setting(
+        "str", "The URL above the directories of the versions.", f"{CHANGE}, drill", "the publisher's"
+    ),
     "holdfast_release_key": Setting(
         "str",
         "A file with the PGP key that signs the releases, or another URL of the publisher's key.",
@@ -155,8 +179,8 @@ SETTINGS = {
     ),
     "holdfast_release_checksum": Setting(
         "str",
-        "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list of checksums. "
-        "Without it, a download is verified by its signature.",
+        "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list "
+        "of checksums. Without it, a download is verified by its signature.",
         f"{CHANGE}, drill",
         "a local file is not verified",
     ),
@@ -168,14 +192,17 @@ SETTINGS = {
     ),
     "holdfast_seal": Setting(
         "dict",
-        "Auto-unseal: the seal type with the settings of the server's `seal` block, such as "
-        "`{transit: {address: …, mount_path: transit, key_name: …, token: …}}`. With `{static: {}}` the playbook generates a key and "
-        "stores it as seal.key in holdfast_secrets_dir.",
+        "Auto-unseal: the seal type with the settings of the server's `seal` block, such as `{transit: {address: …, "
+        "mount_path: transit, key_name: …, token: …}}`. With `{static: {}}` the playbook generates a key and stores "
+        "it as seal.key in holdfast_secrets_dir.",
         f"{CHANGE}, rekey, restore, clean, drill",
         "no auto-unseal",
     ),
     "holdfast_rotate_seal_key": Setting(
-        "bool", "Also replace the static seal key that build made. Every server restarts twice, one at a time.", "rekey", "false"
+        "bool",
+        "Also replace the static seal key that build made. Every server restarts twice, one at a time.",
+        "rekey",
+        "false",
     ),
     "holdfast_audit": Setting(
         "list",
@@ -183,29 +210,43 @@ SETTINGS = {
         "`[{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]`.",
         f"{CHANGE}, restore, migrate",
     ),
-    "holdfast_auto_join": Setting("str", "The auto-join expression with which a joining server finds the leader.", BUILD),
-    "holdfast_auto_join_scheme": Setting("str", "The scheme of the addresses that auto-join finds.", BUILD, "https", ("http", "https")),
+    "holdfast_auto_join": Setting(
+        "str", "The auto-join expression with which a joining server finds the leader.", BUILD
+    ),
+    "holdfast_auto_join_scheme": Setting(
+        "str", "The scheme of the addresses that auto-join finds.", BUILD, "https", ("http", "https")
+    ),
     "holdfast_auto_join_port": Setting("int", "The port of the addresses that auto-join finds.", BUILD, "8200"),
     "holdfast_leader_tls_servername": Setting("str", "The name that the leader's certificate must have.", BUILD),
     "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration.", CHANGE),
-    "holdfast_environment": Setting("dict", "Environment variables of the servers' processes, which may be secrets.", CHANGE),
-    "holdfast_extras": Setting("list", "Optional features to include in the holdfast archive, such as aws.", f"{BUILD}, drill"),
+    "holdfast_environment": Setting(
+        "dict", "Environment variables of the servers' processes, which may be secrets.", CHANGE
+    ),
+    "holdfast_extras": Setting(
+        "list", "Optional features to include in the holdfast archive, such as aws.", f"{BUILD}, drill"
+    ),
     # Mounts, policies and roles
     "holdfast_config": Setting(
         "list",
-        "The API objects to manage, such as mounts, policies, roles and users. Each entry has `path`, `data`, `write_only` and `state`.",
+        "The API objects to manage, such as mounts, policies, roles and users. Each entry has `path`, `data`, "
+        "`write_only` and `state`.",
         "build, configure",
     ),
     "holdfast_config_prune": Setting(
         "list", "API paths below which every object that holdfast_config does not name is deleted.", "build, configure"
     ),
     "holdfast_config_resend": Setting(
-        "bool", "Send all `write_only` values of holdfast_config again, but generate no new key.", "build, configure", "false"
+        "bool",
+        "Send all `write_only` values of holdfast_config again, but generate no new key.",
+        "build, configure",
+        "false",
     ),
     "holdfast_config_resend_only": Setting(
         "list", "The paths of the entries to send again, such as a user with a changed password.", "build, configure"
     ),
-    "holdfast_export_file": Setting("path", "The file on the controller that gets the cluster's configuration.", "export_config"),
+    "holdfast_export_file": Setting(
+        "path", "The file on the controller that gets the cluster's configuration.", "export_config"
+    ),
     # PostgreSQL
     "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
     "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
@@ -217,42 +258,57 @@ SETTINGS = {
     ),
     "holdfast_postgresql_table": Setting("str", "The table that holds the data.", default="openbao_kv_store"),
     # Restarts
-    "holdfast_restart": Setting("bool", "Restart servers that run with an older configuration or version.", BUILD, "true"),
+    "holdfast_restart": Setting(
+        "bool", "Restart servers that run with an older configuration or version.", BUILD, "true"
+    ),
     "holdfast_leave_sealed": Setting(
         "bool", "Never unseal a server. The key holders do that.", f"{CHANGE}, restore, recover_quorum", "false"
     ),
     "holdfast_partial": Setting(
         "bool", "Submit the unseal keys even if they are too few. Other key holders add theirs.", "unseal", "false"
     ),
-    "holdfast_reboot": Setting("bool", "Reboot the hosts instead of restarting the servers.", "rolling_restart", "false"),
+    "holdfast_reboot": Setting(
+        "bool", "Reboot the hosts instead of restarting the servers.", "rolling_restart", "false"
+    ),
     "holdfast_reboot_timeout": Setting("int", "Seconds that a reboot may take.", "rolling_restart", "600"),
-    "holdfast_before_host": Setting("path", "A file of tasks that run on each host before its restart.", "rolling_restart"),
-    "holdfast_after_host": Setting("path", "A file of tasks that run on each host after its restart.", "rolling_restart"),
-    "holdfast_finish_upgrade": Setting("bool", "Finish the upgrade. A rollback is impossible afterwards.", "upgrade", "false"),
+    "holdfast_before_host": Setting(
+        "path", "A file of tasks that run on each host before its restart.", "rolling_restart"
+    ),
+    "holdfast_after_host": Setting(
+        "path", "A file of tasks that run on each host after its restart.", "rolling_restart"
+    ),
+    "holdfast_finish_upgrade": Setting(
+        "bool", "Finish the upgrade. A rollback is impossible afterwards.", "upgrade", "false"
+    ),
     "holdfast_accept_policies": Setting(
-        "list", "The policies whose holders may become able to get other policies when the upgrade is finished.", "upgrade"
+        "list",
+        "The policies whose holders may become able to get other policies when the upgrade is finished.",
+        "upgrade",
     ),
     # Removing servers
     "holdfast_remove": Setting(
         "list",
-        "The hosts to remove. Without it, shrink removes the members that the group no longer names. build leaves them alone.",
+        "The hosts to remove. Without it, shrink removes the members that the group no longer names. build leaves "
+        "them alone.",
         "shrink, build, recover_quorum",
     ),
     "holdfast_wipe": Setting("bool", "Stop and wipe the servers that left.", "shrink", "true"),
     "holdfast_force": Setting(
         "bool",
-        "shrink: allow steps that leave no quorum of healthy voters. restore: accept another cluster's snapshot, or one that lacks "
-        "the current token. snapshot: overwrite another cluster's snapshot. rotate_certificates: replace certificates younger than a day. "
-        "build: accept external certificates that are older than the installed ones, and a changed seal that cannot be verified. "
-        "rekey: cancel another rekey that is in progress. rolling_restart: restart servers whose seal does not work. "
-        "build, grow, recover_quorum: go on although a port between two hosts is closed.",
+        "shrink: allow steps that leave no quorum of healthy voters. restore: accept another cluster's snapshot, or "
+        "one that lacks the current token. snapshot: overwrite another cluster's snapshot. rotate_certificates: "
+        "replace certificates younger than a day. build: accept external certificates that are older than the "
+        "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
+        "rolling_restart: restart servers whose seal does not work. build, grow, recover_quorum: go on although a "
+        "port between two hosts is closed.",
         "shrink, restore, snapshot, rotate_certificates, build, grow, rekey, rolling_restart, recover_quorum",
         "false",
     ),
     # Quorum loss
     "holdfast_recover_despite_quorum": Setting(
         "bool",
-        "Recover although a quorum of the voters has data. Use it if they cannot elect a leader because their addresses have changed.",
+        "Recover although a quorum of the voters has data. Use it if they cannot elect a leader because their "
+        "addresses have changed.",
         "recover_quorum",
         "false",
     ),
@@ -262,57 +318,75 @@ SETTINGS = {
     ),
     "holdfast_snapshot_keep": Setting(
         "int",
-        "How many of the newest snapshots to keep in holdfast_snapshot_dir. Files that the playbook did not name are never deleted.",
+        "How many of the newest snapshots to keep in holdfast_snapshot_dir. Files that the playbook did not name are "
+        "never deleted.",
         "snapshot",
         "all",
         least=0,
     ),
     "holdfast_snapshot_schedule": Setting(
         "raw",
-        "Scheduled snapshots, such as `{to: ':s3:backups/production', every: 1h, keep: 48, environment: {…}}`. `false` removes the "
-        "timers. If it is not set, they stay as they are.",
+        "Scheduled snapshots, such as `{to: ':s3:backups/production', every: 1h, keep: 48, environment: {…}}`. "
+        "`false` removes the timers. If it is not set, they stay as they are.",
         f"snapshot_schedule, {BUILD}, rotate_certificates, restore, rekey, status, clean, drill",
     ),
     "holdfast_restore_from": Setting(
         "str",
-        "The snapshot to restore from the target of holdfast_snapshot_schedule: its name, a cluster ID for that cluster's newest "
-        "snapshot, or `latest`.",
+        "The snapshot to restore from the target of holdfast_snapshot_schedule: its name, a cluster ID for that "
+        "cluster's newest snapshot, or `latest`.",
         "restore",
     ),
-    "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved.", "restore, drill"),
+    "holdfast_restore_shares_file": Setting(
+        "path", "The key file that was valid when the snapshot was saved.", "restore, drill"
+    ),
     "holdfast_take_over": Setting(
         "bool",
-        "On OpenBao and Vault, allow restoring another cluster's snapshot. The servers then revoke its leases and rotate its database "
-        "passwords, so that cluster must be gone, or it and its databases unreachable.",
+        "On OpenBao and Vault, allow restoring another cluster's snapshot. The servers then revoke its leases and "
+        "rotate its database passwords, so that cluster must be gone, or it and its databases unreachable.",
         "restore",
         "false",
     ),
     "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore, drill, migrate", "600"),
     "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
     # Migration
-    "holdfast_convert": Setting("bool", "Convert a snapshot of another product. See [Migrate](migrate.md).", "restore", "false"),
+    "holdfast_convert": Setting(
+        "bool", "Convert a snapshot of another product. See [Migrate](migrate.md).", "restore", "false"
+    ),
     "holdfast_leave_behind": Setting(
         "list",
-        "The mounts, features and differences that you accept to lose, as the report names them. Implies holdfast_convert.",
+        "The mounts, features and differences that you accept to lose, as the report names them. Implies "
+        "holdfast_convert.",
         "restore, migrate",
     ),
     "holdfast_migrate_from": Setting("str", "The inventory group of the old cluster.", "migrate"),
-    "holdfast_back": Setting("bool", "Stop the new cluster and start the old one, without the writes since the move.", "migrate", "false"),
+    "holdfast_back": Setting(
+        "bool", "Stop the new cluster and start the old one, without the writes since the move.", "migrate", "false"
+    ),
     # The drill
     "holdfast_drill_host": Setting("str", "The host of the cluster that runs the drill.", "drill", "a standby"),
     "holdfast_drill_from": Setting(
-        "str", "The stored snapshot to try: its name, or a cluster ID for that cluster's newest.", "drill", "the running cluster's newest"
+        "str",
+        "The stored snapshot to try: its name, or a cluster ID for that cluster's newest.",
+        "drill",
+        "the running cluster's newest",
     ),
     # Recovery of single items
     "holdfast_items": Setting(
         "list",
-        "The KV secrets, folders, KV mounts and policies to recover, such as `secret/app`, `secret/team/` and `sys/policies/acl/deploy`.",
+        "The KV secrets, folders, KV mounts and policies to recover, such as `secret/app`, `secret/team/` and "
+        "`sys/policies/acl/deploy`.",
         "recover_secrets",
     ),
-    "holdfast_items_overwrite": Setting("bool", "Also replace items that exist and differ.", "recover_secrets", "false"),
+    "holdfast_items_overwrite": Setting(
+        "bool", "Also replace items that exist and differ.", "recover_secrets", "false"
+    ),
     "holdfast_items_to": Setting("str", "The path to copy the items to.", "recover_secrets", "their own paths"),
-    "holdfast_items_before": Setting("raw", "Use only snapshots from before this time, such as `2026-03-01T14:30Z`.", "recover_secrets"),
-    "holdfast_items_max_snapshots": Setting("int", "How many snapshots to try, from the newest backwards.", "recover_secrets", "24"),
+    "holdfast_items_before": Setting(
+        "raw", "Use only snapshots from before this time, such as `2026-03-01T14:30Z`.", "recover_secrets"
+    ),
+    "holdfast_items_max_snapshots": Setting(
+        "int", "How many snapshots to try, from the newest backwards.", "recover_secrets", "24"
+    ),
     # General
     "holdfast_confirm": Setting(
         "str",
@@ -324,22 +398,37 @@ SETTINGS = {
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", "status", "true"),
     "holdfast_status_hosts": Setting(
         "bool",
-        "Log in to the hosts to look for the cause of a failure. The playbook `status` always does for OpenBao and Vault.",
+        "Log in to the hosts to look for the cause of a failure. The playbook `status` always does for OpenBao and "
+        "Vault.",
         default="true",
     ),
     "holdfast_certificate_days": Setting(
         "int",
-        "A certificate that expires within this many days is a problem. If this is not set, at most a fifth of its lifetime counts.",
+        "A certificate that expires within this many days is a problem. If this is not set, at most a fifth of its "
+        "lifetime counts.",
         "status",
         "14",
         least=0,
     ),
 }
-ROLES = {"holdfast_node": holdfast_node.SPEC, "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}}}
+ROLES = {
+    "holdfast_node": holdfast_node.SPEC,
+    "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}},
+}
 for name in ("state", "older_than"):  # Only the playbooks set these.
     del ROLES["holdfast_pki"][name]
 # Options of those modules for which there is no variable of the same name.
-MODULE_ONLY = ("_given", "seen", "node_id", "tls_ca_content", "tls_cert_content", "tls_key_content", "path", "clients", "servers")
+MODULE_ONLY = (
+    "_given",
+    "seen",
+    "node_id",
+    "tls_ca_content",
+    "tls_cert_content",
+    "tls_key_content",
+    "path",
+    "clients",
+    "servers",
+)
 # Role variables that the playbooks set themselves, each with the variable or playbook to use instead.
 ROLE_ONLY = {
     "holdfast_node_cluster_name": "holdfast_cluster_name",
@@ -443,7 +532,11 @@ def used_by(playbook: str) -> set[str]:
     Only these are checked for template errors, because other variables may refer to files that this run was not given.
     """
     parts = {playbook, *INCLUDED.get(playbook, ())}
-    names = {name for name, setting in SETTINGS.items() if setting.playbooks == "all" or parts & set(setting.playbooks.split(", "))}
+    names = {
+        name
+        for name, setting in SETTINGS.items()
+        if setting.playbooks == "all" or parts & set(setting.playbooks.split(", "))
+    }
     if parts & {"build", "rolling_restart", "shrink", "clean"}:
         names |= known() - set(SETTINGS) - {"holdfast_api", "holdfast_plan"}
     if "drill" in parts:  # It rehearses the upgrade to this archive. The table has no role variables.
@@ -454,8 +547,8 @@ def used_by(playbook: str) -> set[str]:
 def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
     """Return an error message for each invalid variable in `given`.
 
-    Templates and empty values are skipped. An unknown name may be the user's own variable, so it is an error only if it is one typing
-    error away from a known one. unknown.py warns about the others.
+    Templates and empty values are skipped. An unknown name may be the user's own variable, so it is an error only if it
+    is one typing error away from a known one. unknown.py warns about the others.
     """
     ours, found = known(), []
     values = {name: value for name, value in given.items() if str(name).startswith(PREFIX) and value not in ("", None)}
@@ -464,7 +557,11 @@ def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
         if like:
             found.append(f"there is no variable {name}; did you mean {like[0]}?")
     settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
-    plain = {name: value for name, value in values.items() if name in settings and name not in CHECKED_LATER and _is_plain(value)}
+    plain = {
+        name: value
+        for name, value in values.items()
+        if name in settings and name not in CHECKED_LATER and _is_plain(value)
+    }
     for name, value in plain.items():
         setting = settings[name]
         spec = {name: {"type": setting.kind, **({"choices": list(setting.choices)} if setting.choices else {})}}
@@ -481,8 +578,12 @@ def role_only_errors(given: t.Iterable[str]) -> list[str]:
 
 
 def _is_typo(name: str, other: str) -> bool:
-    """Return whether two different names differ by one added, missing or wrong character, or by two swapped neighbours."""
-    same = next((index for index, pair in enumerate(zip(name, other)) if pair[0] != pair[1]), min(len(name), len(other)))
+    """Return whether two different names differ by one added, missing or wrong character, or by two swapped
+    neighbours.
+    """
+    same = next(
+        (index for index, pair in enumerate(zip(name, other)) if pair[0] != pair[1]), min(len(name), len(other))
+    )
     one, two = name[same:], other[same:]
     return one[1:] == two or one == two[1:] or one[1:] == two[1:] or (one[:2] == two[:2][::-1] and one[2:] == two[2:])
 

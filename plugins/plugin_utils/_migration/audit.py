@@ -4,8 +4,9 @@
 
 """The rules by which the old cluster's audit devices must fit the new cluster's configuration.
 
-The snapshot brings the devices, and each one stays what it was: declared in a block, or enabled through the API. A leader of OpenBao or
-holdfast removes a declared device that it has no block for. OpenBao cannot lead if it has a block for a device from the API.
+The snapshot brings the devices, and each one stays what it was: declared in a block, or enabled through the API. A
+leader of OpenBao or holdfast removes a declared device that it has no block for. OpenBao cannot lead if it has a block
+for a device from the API.
 """
 
 from __future__ import annotations
@@ -39,11 +40,21 @@ class AuditMove:
 
     @classmethod
     def of(cls, old: Plan, new: Plan, target: Product, report: Report) -> AuditMove:
-        """Collect the devices from the report on the old cluster, from the results of raft_data and from the inventory."""
+        """Collect the devices from the report on the old cluster, from the results of raft_data and from the
+        inventory.
+        """
         left = {entry["name"] for entry in report.get("left_behind") or ()}
-        moving = {path: known for path, known in (report.get("audit_devices") or {}).items() if f"sys/audit/{path}" not in left}
+        moving = {
+            path: known
+            for path, known in (report.get("audit_devices") or {}).items()
+            if f"sys/audit/{path}" not in left
+        }
         declared = {path for blocks in _blocks(old) for path in blocks if target.declares_audit}
-        wanted = None if new.service else [_masked(device) for device in _audit.devices_in(new.variables.value("holdfast_audit") or [])]
+        wanted = (
+            None
+            if new.service
+            else [_masked(device) for device in _audit.devices_in(new.variables.value("holdfast_audit") or [])]
+        )
         return cls(target, new.group, moving, declared, _blocks(new), wanted)
 
     def refusals(self) -> list[str]:
@@ -53,8 +64,8 @@ class AuditMove:
         for device in own if self.target != HOLDFAST else ():
             if other := device.overlapping(self.moving):
                 found.append(
-                    f"The path of the new cluster's audit device {device.path}/ overlaps with that of the old cluster's {other}. "
-                    + self._change("give it another path", "give it another path")
+                    f"The path of the new cluster's audit device {device.path}/ overlaps with that of the old "
+                    f"cluster's {other}. " + self._change("give it another path", "give it another path")
                 )
         return list(dict.fromkeys(filter(None, found)))
 
@@ -62,17 +73,29 @@ class AuditMove:
         """Return a line for each device of the empty cluster that the snapshot replaces."""
         paths = [f"{device.path}/" for device in self.wanted or () if not self.target.declares_audit]
         return [
-            f"note: the audit device {path} logs nothing from the move until you run build" for path in paths if path not in self.moving
+            f"note: the audit device {path} logs nothing from the move until you run build"
+            for path in paths
+            if path not in self.moving
         ]
 
     def arriving(self) -> dict[str, t.Any]:
         """Return the devices that each new host must try, as the option audit_devices of raft_data."""
-        return {path: {**known, "entry": "" if self.wanted is None else self._entry(path)} for path, known in self.moving.items()}
+        return {
+            path: {**known, "entry": "" if self.wanted is None else self._entry(path)}
+            for path, known in self.moving.items()
+        }
 
     def _moving_error(self, path: str, known: t.Mapping[str, t.Any]) -> str:
         name, product = f"The old cluster's audit device {path}", self.target.name
-        if self.target == OPENBAO and known["type"] != "http" and (fault := _audit.openbao_error(Device.listed(path, known))):
-            return f"In OpenBao, {fault}. In the old cluster, enable such a device at another path, and then disable {path}"
+        if (
+            self.target == OPENBAO
+            and known["type"] != "http"
+            and (fault := _audit.openbao_error(Device.listed(path, known)))
+        ):
+            return (
+                f"In OpenBao, {fault}. In the old cluster, enable such a device at another path, and then disable "
+                f"{path}"
+            )
         wanted = next((device for device in self.wanted or () if f"{device.path}/" == path), None)
         # The blocks that the servers have now, and the one that the next build gives them.
         blocks = [Device.listed(path, host[path]) if path in host else None for host in self.blocks]
@@ -84,10 +107,16 @@ class AuditMove:
         if path in self.declared:
             if len(present) == len(blocks) and not differs:
                 return ""
-            fault = "the new cluster declares it differently" if differs else f"{product} would remove it without a block of its own"
+            fault = (
+                "the new cluster declares it differently"
+                if differs
+                else f"{product} would remove it without a block of its own"
+            )
             return f"{name} is declared in its configuration, and {fault}. {self._change(use, 'copy its block')}"
         if present and self.target == OPENBAO:
-            fault = "was enabled through the API, and OpenBao cannot become the leader if its configuration declares it too"
+            fault = (
+                "was enabled through the API, and OpenBao cannot become the leader if its configuration declares it too"
+            )
         elif differs or (wanted and not wanted.is_like(known)):
             fault = "differs from the new cluster's device with that path"
         else:

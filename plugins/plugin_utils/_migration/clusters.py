@@ -27,29 +27,40 @@ def old_plan(new: Plan) -> Plan:
     if not hosts:
         others = ", ".join(sorted(set(new.groups) - {"all", "ungrouped", new.group})) or "none"
         raise RaftError(
-            f"Name the old cluster's inventory group with -e holdfast_migrate_from=GROUP (groups: {others}). Nothing was changed"
+            f"Name the old cluster's inventory group with -e holdfast_migrate_from=GROUP (groups: {others}). Nothing "
+            "was changed"
         )
     variables = RunVariables(new.hostvars[hosts[0]]).overridden(holdfast_group=group)
     return dataclasses.replace(new, variables=variables, play_hosts=hosts, initial_hosts=hosts)
 
 
 def as_restore(new: Plan, old: Plan) -> Plan:
-    """Return the new cluster's plan with the variables that restore the old cluster's snapshot. An empty cluster needs no backup."""
+    """Return the new cluster's plan with the variables that restore the old cluster's snapshot.
+
+    An empty cluster needs no backup.
+    """
     keys = new.variables.path("holdfast_restore_shares_file") or old.paths.keys.shares_file
-    variables = new.variables.overridden(holdfast_restore_shares_file=keys, holdfast_backup=False, holdfast_restore_from="")
+    variables = new.variables.overridden(
+        holdfast_restore_shares_file=keys, holdfast_backup=False, holdfast_restore_from=""
+    )
     return dataclasses.replace(new, variables=variables)
 
 
 def token_of(plan: Plan) -> Options:
     """Return the options that supply a cluster's token."""
     keys = plan.paths.keys
-    return {"token": plan.variables.text("holdfast_token") or None, "token_file": keys.token_file, "token_command": keys.token_command}
+    return {
+        "token": plan.variables.text("holdfast_token") or None,
+        "token_file": keys.token_file,
+        "token_command": keys.token_command,
+    }
 
 
 class Clusters:
     """The old and the new cluster.
 
-    `keys` is the file with the old cluster's unseal or recovery keys. `filled` has those servers of the new cluster that get the snapshot.
+    `keys` is the file with the old cluster's unseal or recovery keys. `filled` has those servers of the new cluster
+    that get the snapshot.
     """
 
     def __init__(self, plan: Plan, run_module: RunModule) -> None:
@@ -83,7 +94,9 @@ class Clusters:
 
     def nodes(self, plan: Plan) -> dict[str, ModuleResult]:
         """Return the status of each host's server. No token is sent."""
-        found = self._run(plan, "raft_info", tolerate=True, probe=False, timeout=5, token="", token_file="", token_command=[])
+        found = self._run(
+            plan, "raft_info", tolerate=True, probe=False, timeout=5, token="", token_file="", token_command=[]
+        )
         if "nodes" not in found:
             raise RaftError(f"the cluster {plan.name} cannot be queried: {found.get('msg')}")
         return dict(zip(plan.wanted, found["nodes"]))
@@ -96,7 +109,11 @@ class Clusters:
     def check(self, target: str) -> ModuleResult:
         """Return what the old cluster's API shows about the move. The trial compares the settings."""
         found = self.on_old("migration_check", to=target.lower(), leave_behind=self.leave_behind, settings=False)
-        return {name: value for name, value in found.items() if name not in ("changed", "failed", "warnings", "deprecations")}
+        return {
+            name: value
+            for name, value in found.items()
+            if name not in ("changed", "failed", "warnings", "deprecations")
+        }
 
     def convert(self, path: str, target: str, also_left: t.Sequence[str] = (), **options: t.Any) -> ModuleResult:
         """Convert a snapshot, or examine it without the option `dest`, and return the report.

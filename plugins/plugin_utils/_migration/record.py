@@ -18,9 +18,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 Stage = t.Literal[
     "none",
     "begun",  # The old cluster serves, and may have canaries.
-    "stopping",  # Some old servers may be stopped. The others may have accepted writes, so the snapshot cannot be trusted later.
+    # Some old servers may be stopped. The others may have accepted writes, so the snapshot cannot be trusted later.
+    "stopping",
     "stopped",  # All old servers are stopped. From here on, the new cluster may have the data.
-    "restored",  # The new cluster has the data and may serve, so it is never restored again. Its stored keys may still be its own.
+    # The new cluster has the data and may serve, so it is never restored again. Its stored keys may still be its own.
+    "restored",
     "proven",
     "done",
     "cancelling",  # The run goes back, and the new cluster is still empty.
@@ -38,8 +40,8 @@ BACK: dict[Stage, Stage] = {"begun": "cancelling", "stopping": "cancelling", **d
 class Record:
     """The progress of the migration into one cluster. It holds no secret.
 
-    `index` is the snapshot's Raft index, and `late_entries` counts the old cluster's log entries after it. `report` says what moves,
-    and `fault` is the reason why the run goes back.
+    `index` is the snapshot's Raft index, and `late_entries` counts the old cluster's log entries after it. `report`
+    says what moves, and `fault` is the reason why the run goes back.
     """
 
     stage: Stage = "none"

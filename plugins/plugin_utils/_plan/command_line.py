@@ -31,7 +31,9 @@ BY_MAKE = {**dict.fromkeys(("status", "grow", "snapshot"), ""), "build": "cluste
 
 
 def playbook() -> str:
-    """Return the name of the last playbook on the command line, such as `status` for `holdfast.raft.status` or `status.yml`."""
+    """Return the name of the last playbook on the command line, such as `status` for `holdfast.raft.status` or
+    `status.yml`.
+    """
     given = [os.path.basename(str(name)) for name in context.CLIARGS.get("args") or ()]
     return re.sub(r"\.ya?ml$", "", given[-1]).rpartition(".")[2] if given else ""
 
@@ -44,20 +46,24 @@ def is_imported_dry_run() -> bool:
 def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
     """Return the shell command that runs another playbook in the same way as this one.
 
-    `words` is the playbook's name followed by any options. `playbooks` is the directory of the playbooks, and `sources` are the
-    inventories.
+    `words` is the playbook's name followed by any options. `playbooks` is the directory of the playbooks, and `sources`
+    are the inventories.
     """
     name, space, more = words.partition(" ")
     if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not more:
         return f"make {BY_MAKE[name] or name}"
     installed = "ansible_collections/holdfast/raft" in playbooks
-    called = f"holdfast.raft.{name}" if installed else shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
+    called = (
+        f"holdfast.raft.{name}" if installed else shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
+    )
     sources = [min(source, os.path.relpath(source), key=len) for source in sources]
     return f"{program('ansible-playbook')}{options(sources)} {called}{space}{more}"
 
 
 def program(name: str) -> str:
-    """Return the command for one of Ansible's programs: its name if PATH leads to this installation, or else its path."""
+    """Return the command for one of Ansible's programs: its name if PATH leads to this installation, or else its
+    path.
+    """
     beside, found = os.path.join(os.path.dirname(sys.executable), name), shutil.which(name)
     if os.environ.get("MAKELEVEL"):  # The Makefile extends PATH, and the user's shell does not.
         return shlex.quote(min(beside, os.path.join(".", os.path.relpath(beside)), key=len))
@@ -67,7 +73,8 @@ def program(name: str) -> str:
 def options(sources: t.Sequence[str] | None) -> str:
     """Return the quoted `-i` and `-e` options with which ansible-playbook finds the same cluster and its keys again.
 
-    Variable files are repeated. Single variables are repeated only if they locate the cluster, because others may be secrets.
+    Variable files are repeated. Single variables are repeated only if they locate the cluster, because others may be
+    secrets.
     """
     found = [("-i", str(source)) for source in sources or ()]
     for given in map(str, context.CLIARGS.get("extra_vars") or ()):
@@ -75,11 +82,21 @@ def options(sources: t.Sequence[str] | None) -> str:
             found.append(("-e", "@" + absolute(given[1:])))
             continue
         values: t.Any = None
-        with contextlib.suppress(yaml.YAMLError, AnsibleError):  # A value that cannot be parsed, such as a vaulted one, is left out.
+        # A value that cannot be parsed, such as a vaulted one, is left out.
+        with contextlib.suppress(yaml.YAMLError, AnsibleError):
             values = yaml.safe_load(given) if given.startswith(("{", "[")) else parse_kv(given)
-        places = {name: value for name, value in values.items() if name in LOCATION_VARIABLES and value not in ("", None)} if values else {}
+        places = (
+            {name: value for name, value in values.items() if name in LOCATION_VARIABLES and value not in ("", None)}
+            if values
+            else {}
+        )
         found += [
-            ("-e", f"{name}={value}" if isinstance(value, str) and shlex.quote(value) == value else json.dumps({name: value}))
+            (
+                "-e",
+                f"{name}={value}"
+                if isinstance(value, str) and shlex.quote(value) == value
+                else json.dumps({name: value}),
+            )
             for name, value in places.items()
         ]
     return "".join(f" {option} {shlex.quote(value)}" for option, value in found)

@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The evidence for a playbook's diagnosis: the result of raft_info, combined with the inventory and the hosts' reports."""
+"""The evidence for a playbook's diagnosis: the result of raft_info, combined with the inventory and the hosts'
+reports.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +25,23 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.probes im
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
+    MemberEntry,
+    ModuleResult,
+    Options,
+    PlanResult,
+)
 
 
 def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
     """Return the evidence about the servers that `info` describes."""
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in earlier["members"].values() if member["url"] in nodes]
-    days = plan.variables.number("holdfast_certificate_days", 0) if plan.variables.has("holdfast_certificate_days") else None
+    days = (
+        plan.variables.number("holdfast_certificate_days", 0)
+        if plan.variables.has("holdfast_certificate_days")
+        else None
+    )
     controller = Controller(
         cluster_name=plan.name,
         issues_certificates=plan.paths.certificates.kept,
@@ -45,7 +56,9 @@ def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
         old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
     )
     expected = [_expected(plan, member) for member in members]
-    return Evidence(Observation.from_dict(info["observed"]), [nodes[member["url"]] for member in members], expected, controller)
+    return Evidence(
+        Observation.from_dict(info["observed"]), [nodes[member["url"]] for member in members], expected, controller
+    )
 
 
 def _expected(plan: Plan, member: MemberEntry) -> Expected:
@@ -61,7 +74,9 @@ def _expected(plan: Plan, member: MemberEntry) -> Expected:
         non_voter=member["non_voter"],
         service=service,
         certificate_expiry=describe_certificate(certificate)[0],
-        report=from_mapping(HostReport, {**report, "certificate_expiry": describe_certificate(report.get("certificate", ""))[0]}),
+        report=from_mapping(
+            HostReport, {**report, "certificate_expiry": describe_certificate(report.get("certificate", ""))[0]}
+        ),
     )
 
 
@@ -77,7 +92,10 @@ def uninspected(plan: Plan) -> list[str]:
 
 
 def unread_snapshots(evidence: Evidence) -> list[str]:
-    """Return the reason why the scheduled snapshots were not checked. A cluster without a schedule needs no such check."""
+    """Return the reason why the scheduled snapshots were not checked.
+
+    A cluster without a schedule needs no such check.
+    """
     error = evidence.observed.snapshots_error
     return [f"the scheduled snapshots: {error}"] if error and evidence.controller.has_schedule else []
 

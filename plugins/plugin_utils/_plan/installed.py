@@ -18,7 +18,11 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _installed
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import DEFAULT_HOMES, PLAYBOOK_DIRS, playbook_dir_variants
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import (
+    DEFAULT_HOMES,
+    PLAYBOOK_DIRS,
+    playbook_dir_variants,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
@@ -108,8 +112,9 @@ def check_generated(plan: Plan, generated: t.Iterable[str]) -> None:
     """Raise RaftError if the inventory's lookups have just `generated` secrets inside an installed collection."""
     if misplaced := sorted(filter(_is_misplaced, generated)):
         raise RaftError(
-            f"A lookup would generate {' and '.join(misplaced)} inside an installed collection, and its next update deletes "
-            f"all files there. Nothing was changed. Give the lookup a path below {_destination(plan).template}; see {PAGE}"
+            f"A lookup would generate {' and '.join(misplaced)} inside an installed collection, and its next update "
+            "deletes all files there. Nothing was changed. Give the lookup a path below "
+            f"{_destination(plan).template}; see {PAGE}"
         )
 
 
@@ -132,12 +137,17 @@ def warning(plan: Plan, generated: t.Iterable[str] = ()) -> str:
             f"{move_command(files, _destination(plan).path)}\nKeep plain keys out of git. {_advice(plan)}"
         )
     if variables:
-        return f"A path leads into an installed collection, and its next update deletes all files there. {_advice(plan)}"
+        return (
+            f"A path leads into an installed collection, and its next update deletes all files there. {_advice(plan)}"
+        )
     return ""
 
 
 def move_command(files: t.Iterable[pathlib.Path], destination: pathlib.Path) -> str:
-    """Return a shell command that moves files out of their collection, into private directories. It overwrites nothing."""
+    """Return a shell command that moves files out of their collection, into private directories.
+
+    It overwrites nothing.
+    """
     commands = ["umask 077"]
     by_directory: dict[pathlib.Path, list[str]] = {}
     targets = set()
@@ -165,7 +175,10 @@ def move_command(files: t.Iterable[pathlib.Path], destination: pathlib.Path) -> 
 
 
 def _is_misplaced(path: str) -> bool:
-    """Return whether a path is in an installed collection. If it ends with an AWX job, the checks of jobs apply instead."""
+    """Return whether a path is in an installed collection.
+
+    If it ends with an AWX job, the checks of jobs apply instead.
+    """
     return bool(_installed.collection_of(path)) and not _ephemeral.fault(path)
 
 

@@ -36,12 +36,15 @@ def persists(path: str) -> bool:
 
 
 def lost_key_error(*paths: str) -> str:
-    """Return an error message if keys of an existing cluster would be written to one of these paths, and end with the job."""
+    """Return an error message if keys of an existing cluster would be written to one of these paths, and end with the
+    job.
+    """
     lost = next((path for path in paths if path and _ephemeral.fault(path)), "")
     return lost and (
-        f"{lost} would be written inside an execution environment, which is thrown away after the job, and the cluster needs the keys in "
-        "it. Use a mounted path: set holdfast_home, or the variable for this path. If the path is persistent anyway, list it in "
-        "holdfast_persistent_paths. holdfast_allow_ephemeral covers only the keys of a new cluster"
+        f"{lost} would be written inside an execution environment, which is thrown away after the job, and the cluster "
+        "needs the keys in it. Use a mounted path: set holdfast_home, or the variable for this path. If the path is "
+        "persistent anyway, list it in holdfast_persistent_paths. holdfast_allow_ephemeral covers only the keys of a "
+        "new cluster"
     )
 
 
@@ -55,37 +58,54 @@ def check_home(plan: Plan, run_module: RunModule) -> None:
     elif mark := _read_mark(paths.mark) or _mark_of_keys(plan):
         if _is_another_cluster(mark, plan, run_module):
             raise RaftError(
-                f"{paths.home} belongs to another cluster: {mark.name}, at {', '.join(mark.servers)}. Nothing was changed. Give each "
-                f"cluster its own holdfast_home. If this cluster replaces that one, {ADOPT}"
+                f"{paths.home} belongs to another cluster: {mark.name}, at {', '.join(mark.servers)}. Nothing was "
+                f"changed. Give each cluster its own holdfast_home. If this cluster replaces that one, {ADOPT}"
             )
-    elif plan.playbook not in READING and not plan.foreign(installs=True) and _is_empty(plan) and cluster_exists(plan, run_module):
+    elif (
+        plan.playbook not in READING
+        and not plan.foreign(installs=True)
+        and _is_empty(plan)
+        and cluster_exists(plan, run_module)
+    ):
         raise RaftError(
-            f"{paths.home} has none of the files of the cluster {plan.name}, which has been built already. The job may run on another "
-            "execution node, or with another volume. Nothing was changed. Mount the same directory into every job, or copy the files "
-            f"from the controller that built the cluster. If this is to be its only home, {ADOPT}"
+            f"{paths.home} has none of the files of the cluster {plan.name}, which has been built already. The job may "
+            "run on another execution node, or with another volume. Nothing was changed. Mount the same directory into "
+            "every job, or copy the files from the controller that built the cluster. If this is to be its only home, "
+            f"{ADOPT}"
         )
 
 
 def mark_new_home(plan: Plan, run_module: RunModule, planned: PlanResult) -> None:
-    """Mark the home before a cluster is built. With external keys and certificates, an interrupted build leaves no other file there."""
+    """Mark the home before a cluster is built.
+
+    With external keys and certificates, an interrupted build leaves no other file there.
+    """
     if plan.playbook == "build" and planned.get("initialized") is False and not _has_data(plan):
         mark_home(plan, run_module)
 
 
 def mark_home(plan: Plan, run_module: RunModule) -> None:
     """Record in a job's home that it belongs to this cluster."""
-    if _has_mounted_home(plan) and not plan.check_mode and plan.playbook not in ANY_HOME and os.access(plan.paths.home, os.W_OK):
+    if (
+        _has_mounted_home(plan)
+        and not plan.check_mode
+        and plan.playbook not in ANY_HOME
+        and os.access(plan.paths.home, os.W_OK)
+    ):
         mark = Mark(plan.name, _identity(_nodes(plan.api()["url"], run_module)), plan.api()["url"])
         _files.write(plan.paths.mark, json.dumps(mark._asdict()).encode(), 0o600)
 
 
 def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
-    """Raise RaftError if the inventory's lookups have `created` files that end with the job, unless a throw-away cluster is built."""
+    """Raise RaftError if the inventory's lookups have `created` files that end with the job, unless a throw-away
+    cluster is built.
+    """
     lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook not in NOT_APPLYING else []
     if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or cluster_exists(plan, run_module)):
         raise RaftError(
-            f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is thrown away after the "
-            "job. Nobody would know that secret. Nothing was changed. Let the lookup write below a mounted holdfast_home"
+            f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is "
+            "thrown away after the job. Nobody would know that secret. Nothing was changed. Let the lookup write below "
+            "a mounted holdfast_home"
         )
 
 
@@ -104,9 +124,19 @@ def _has_mounted_home(plan: Plan) -> bool:
 
 
 def _is_empty(plan: Plan) -> bool:
-    """Return whether the job has no file that an earlier playbook wrote. A lookup may have written others a moment ago."""
+    """Return whether the job has no file that an earlier playbook wrote.
+
+    A lookup may have written others a moment ago.
+    """
     paths = plan.paths
-    places = (paths.keys.shares_file, paths.seal_key, paths.certificates.directory, paths.snapshots, paths.old_keys, paths.environment)
+    places = (
+        paths.keys.shares_file,
+        paths.seal_key,
+        paths.certificates.directory,
+        paths.snapshots,
+        paths.old_keys,
+        paths.environment,
+    )
     return not any(map(persists, places))
 
 
@@ -120,7 +150,10 @@ def _has_data(plan: Plan) -> bool:
 
 
 def _nodes(urls: list[str], run_module: RunModule) -> list[ModuleResult]:
-    """Return the state of each server. No secret is sent, and the wrong home has no CA with which to verify the certificates."""
+    """Return the state of each server.
+
+    No secret is sent, and the wrong home has no CA with which to verify the certificates.
+    """
     anonymous = {"token": "", "token_file": "", "token_command": [], "ca_cert": "", "validate_certs": False}
     return list(run_module("raft_info", url=urls, probe=False, timeout=5, **anonymous)["nodes"])
 
@@ -134,7 +167,10 @@ def _is_initialized(nodes: list[ModuleResult]) -> bool:
 
 
 def _is_another_cluster(mark: Mark, plan: Plan, run_module: RunModule) -> bool:
-    """Compare a mark with the inventory's cluster. A restore changes the ID, and new hosts the addresses, so one match is enough."""
+    """Compare a mark with the inventory's cluster.
+
+    A restore changes the ID, and new hosts the addresses, so one match is enough.
+    """
     if set(mark.servers) & set(plan.api()["url"]):
         return False
     ours, theirs = (_nodes(urls, run_module) for urls in (plan.api()["url"], mark.servers))

@@ -35,8 +35,8 @@ def backups(stored: StoredKeys, seal_type: str) -> list[str]:
         (former, f"{former}: a former seal key. Without it, the snapshots that it has sealed cannot be restored"),
         (
             stored.previous_seal_key and seal_type == "static",
-            f"{stored.previous_seal_key}: the seal key before it. Without it, the servers may stay sealed. To retire it, run the playbook "
-            "rekey with holdfast_rotate_seal_key=true",
+            f"{stored.previous_seal_key}: the seal key before it. Without it, the servers may stay sealed. To retire "
+            "it, run the playbook rekey with holdfast_rotate_seal_key=true",
         ),
         (automatic and (former or not stored.seal_key), f"the key of the seal {seal_type}. Without it, {opens}"),
         (stored.ca_key, f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA"),
@@ -48,8 +48,8 @@ def backups(stored: StoredKeys, seal_type: str) -> list[str]:
 def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str]:
     """Return a warning if the inventory still has the seal that the cluster has left."""
     return [
-        f"WARNING: the cluster has left the seal {name}. Remove it from holdfast_seal and run the playbook build. Until then OpenBao and "
-        "Vault do not unseal themselves after a restart"
+        f"WARNING: the cluster has left the seal {name}. Remove it from holdfast_seal and run the playbook build. "
+        "Until then OpenBao and Vault do not unseal themselves after a restart"
         for name in disabled_seals
         if seal_type not in ("", name)
     ]
@@ -74,7 +74,11 @@ def _tried(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple[str,
 
 def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[str]:
     """Return each kind of stored key that could not be tried, with the reason."""
-    return [f"the {name}: {proof['reason']}" for name, place, proof in _tried(stored, proofs) if place and proof["status"] == "unproven"]
+    return [
+        f"the {name}: {proof['reason']}"
+        for name, place, proof in _tried(stored, proofs)
+        if place and proof["status"] == "unproven"
+    ]
 
 
 def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
@@ -88,11 +92,13 @@ def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: b
         elif proof["status"] == "unproven":
             lines.append(f"WARNING: {name}: not proven ({proof['reason']})")
         elif held_by_others and name != "seal key":
-            lines.append(f"WARNING: the {name} in {place} are not this cluster's. Make sure that the key holders have valid ones")
+            lines.append(
+                f"WARNING: the {name} in {place} are not this cluster's. Make sure that the key holders have valid ones"
+            )
     if not wrong:
         return lines, ""
     hint = f" Keys from before a rekey or a restore are in {stored.old_keys}." if stored.old_keys else ""
     return lines, (
-        f"The cluster runs, but it does not accept {' and '.join(wrong)}, so it could not be recovered. Restart no server. Put the "
-        f"valid keys there, and run the playbook build to prove them.{hint}"
+        f"The cluster runs, but it does not accept {' and '.join(wrong)}, so it could not be recovered. Restart no "
+        f"server. Put the valid keys there, and run the playbook build to prove them.{hint}"
     )

@@ -18,22 +18,28 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, check_role_only_variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, unmanaged_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, Variables, absolute, flag
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import (
+    RunVariables,
+    Variables,
+    absolute,
+    flag,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, Options, PlanResult
 
 RETIRED = "holdfast_retired"
 RESTART_LOCK_S = 30  # A restart begins a few seconds after the restart check.
 REBOOT_LOCK_S = 60
-RunModule = t.Callable[..., t.Dict[str, t.Any]]  # Runs a module on the controller with the given options, and returns its result.
+# Runs a module on the controller with the given options, and returns its result.
+RunModule = t.Callable[..., t.Dict[str, t.Any]]
 
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
     """The inventory and variables of one playbook run.
 
-    `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are still in the play,
-    which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play started with. In the step `end`, `result` is
-    the result of the task that made the changes.
+    `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are
+    still in the play, which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play
+    started with. In the step `end`, `result` is the result of the task that made the changes.
     """
 
     playbook: str
@@ -73,7 +79,9 @@ class Plan:
 
         A group named openbao or vault counts as managed if holdfast_release is set.
         """
-        return unmanaged_error(self.group, self.variables.text("holdfast_group") or self.release, self.service, installs)
+        return unmanaged_error(
+            self.group, self.variables.text("holdfast_group") or self.release, self.service, installs
+        )
 
     @functools.cached_property
     def paths(self) -> ControllerPaths:
@@ -104,10 +112,15 @@ class Plan:
     def leavers(self) -> list[str]:
         """Return the retired and removed hosts that belong to this cluster according to the inventory.
 
-        An inventory may hold several clusters. A host without a cluster name is included, and its own configuration decides later.
+        An inventory may hold several clusters. A host without a cluster name is included, and its own configuration
+        decides later.
         """
         given = list(dict.fromkeys([*self.groups.get(RETIRED, ()), *self.removed]))
-        named = {host: str(self.hostvars[host].get("holdfast_cluster_name") or self.name) for host in given if host in self.groups["all"]}
+        named = {
+            host: str(self.hostvars[host].get("holdfast_cluster_name") or self.name)
+            for host in given
+            if host in self.groups["all"]
+        }
         return [host for host, name in named.items() if name == self.name]
 
     @functools.cached_property
@@ -130,7 +143,10 @@ class Plan:
 
     @functools.cached_property
     def previous_seal_key(self) -> str:
-        """Return the path of the previous seal key. The file exists during a rotation, and for restoring an older snapshot."""
+        """Return the path of the previous seal key.
+
+        The file exists during a rotation, and for restoring an older snapshot.
+        """
         return self.paths.previous_seal_key if self.seal_key else ""
 
     @functools.cached_property
@@ -170,7 +186,8 @@ class Plan:
 
     @functools.cached_property
     def schedule_state(self) -> str:
-        """Return the state that holdfast_snapshot_schedule asks of the snapshot jobs: `present`, `ended`, or empty if it is not set.
+        """Return the state that holdfast_snapshot_schedule asks of the snapshot jobs: `present`, `ended`, or empty if
+        it is not set.
 
         An inventory that merely lacks the variable must not stop the backups.
         """
@@ -182,12 +199,17 @@ class Plan:
     def schedule(self) -> Schedule | None:
         """Return the snapshot schedule, or None if there is none. Raise RaftError if it is invalid."""
         try:
-            return Schedule.parse(self.variables.value("holdfast_snapshot_schedule")) if self.schedule_state == "present" else None
+            return (
+                Schedule.parse(self.variables.value("holdfast_snapshot_schedule"))
+                if self.schedule_state == "present"
+                else None
+            )
         except RaftError as exc:
             raise RaftError(f"Nothing was changed, because holdfast_snapshot_schedule is invalid: {exc}") from None
 
     def api(self, kept: bool = False) -> Options:
-        """Return the value for holdfast_api: the servers' URLs, the CA, and where to read the unseal keys and the token.
+        """Return the value for holdfast_api: the servers' URLs, the CA, and where to read the unseal keys and the
+        token.
 
         It holds no secret. If `kept` is true, use the root token that is stored with the unseal keys.
         """
@@ -195,7 +217,11 @@ class Plan:
         places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
         if name := self.variables.text("holdfast_tls_server_name"):
             places["tls_server_name"] = name
-        return {"url": [member.url for member in self.members.values()], "ca_cert": self.paths.certificates.trusted, **places}
+        return {
+            "url": [member.url for member in self.members.values()],
+            "ca_cert": self.paths.certificates.trusted,
+            **places,
+        }
 
     def described(self) -> PlanResult:
         """Return the plan as plain data for the playbooks."""
@@ -216,7 +242,10 @@ class Plan:
             "wanted": self.wanted,
             "ours": [] if self.service else self.wanted,
             "others": self.wanted if self.service else [],  # unmanaged servers
-            "here": [member.url for member in self.servers(host for host in self.play_hosts if host in self.groups[self.group]).values()],
+            "here": [
+                member.url
+                for member in self.servers(host for host in self.play_hosts if host in self.groups[self.group]).values()
+            ],
             **self.named({}),
             "api": self.api(),
             "leave_sealed": self.leave_sealed,
@@ -227,7 +256,8 @@ class Plan:
         }
 
     def named(self, called: t.Mapping[str, str]) -> PlanResult:
-        """Return three mappings for the plan: inventory host to server, node ID to API URL, and node ID to inventory host.
+        """Return three mappings for the plan: inventory host to server, node ID to API URL, and node ID to inventory
+        host.
 
         `called` maps a host to its actual node ID in the cluster, if that differs from the inventory.
         """
@@ -241,7 +271,8 @@ class Plan:
     def _entry(self, member: Member, node_id: str) -> MemberEntry:
         values = self.hostvars[member.host]
         configuration = (values.get("_holdfast_node_seen") or {}).get("configuration")
-        directory = f"{values.get('holdfast_node_config_dir') or '/etc/holdfast'}/{values.get('holdfast_node_instance') or 'default'}"
+        config_dir = values.get("holdfast_node_config_dir") or "/etc/holdfast"
+        directory = f"{config_dir}/{values.get('holdfast_node_instance') or 'default'}"
         return {
             "host": member.host,
             "node_id": node_id,

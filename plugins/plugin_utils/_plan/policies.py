@@ -23,8 +23,14 @@ def with_needed_policies(message: str, playbook: str) -> str:
     """Add the policies that `playbook` needs to an error about a denied request. Return any other message as it is."""
     names = [f"holdfast-{name}" for name in NEEDED.get(playbook, ())]
     if TOKEN_USED in message and playbook == "configure":
-        return f"{message.rstrip('.')}. holdfast_config needs a valid token with a policy for its paths (see docs/configure.md)"
+        return (
+            f"{message.rstrip('.')}. holdfast_config needs a valid token with a policy for its paths (see "
+            "docs/configure.md)"
+        )
     if TOKEN_USED not in message or not names or all(f"policy {name}" in message for name in names):
         return message
     needed = f"the policy {names[0]}" if len(names) == 1 else f"the policies {', '.join(names)}"
-    return f"{message.rstrip('.')}. The playbook {playbook} needs a valid token with {needed} (see docs/tokens-and-policies.md)"
+    return (
+        f"{message.rstrip('.')}. The playbook {playbook} needs a valid token with {needed} (see "
+        "docs/tokens-and-policies.md)"
+    )

@@ -58,14 +58,19 @@ class Host:
     @property
     def membership(self) -> dict[str, bool]:
         """Return whether each member votes, by node ID, as it will be when the server is unsealed."""
-        return {self.node_id: True} if self.unfinished and self.peers_pending else {peer.node_id: peer.voter for peer in self.members}
+        return (
+            {self.node_id: True}
+            if self.unfinished and self.peers_pending
+            else {peer.node_id: peer.voter for peer in self.members}
+        )
 
 
 @dataclasses.dataclass(frozen=True)
 class Decision:
     """The work of one run.
 
-    - `stage`: `recover` makes the survivor the only voter, `continue` completes an interrupted run, and `finished` changes nothing.
+    - `stage`: `recover` makes the survivor the only voter, `continue` completes an interrupted run, and `finished`
+      changes nothing.
     - `emptied`: the hosts whose servers are stopped and whose data is moved aside.
     - `absent`: the node IDs of the old members that the run cannot reach, and that may still have data.
     """
@@ -77,7 +82,10 @@ class Decision:
 
 
 def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decision:
-    """Decide what a run does, or raise Refused. `leader` is the host that leads, its address if it is not in the inventory, or ""."""
+    """Decide what a run does, or raise Refused.
+
+    `leader` is the host that leads, its address if it is not in the inventory, or "".
+    """
     wanted = [host for host in hosts if not host.lost]
     earlier = max((host for host in wanted if host.unfinished), key=lambda host: host.position, default=None)
     returned = _returned(hosts, earlier)
@@ -95,19 +103,27 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
         return Decision("continue", earlier, returned, _absent(hosts, earlier))
     if has_quorum and not despite_quorum:
         raise Refused(
-            f"The cluster needs no recovery, because a quorum of its voters has data or is running: {', '.join(available)}. Start and "
-            "unseal them; the playbook status shows how. If they cannot elect a leader because their addresses have changed, set "
-            "holdfast_recover_despite_quorum=true"
+            "The cluster needs no recovery, because a quorum of its voters has data or is running: "
+            f"{', '.join(available)}. Start and unseal them; the playbook status shows how. If they cannot elect a "
+            "leader because their addresses have changed, set holdfast_recover_despite_quorum=true"
         )
     _check_identity(wanted, survivor)
     _check_empty_servers([host for host in wanted if host != survivor])
     _check_old_data(wanted, survivor)
     _check_space(wanted, survivor)
-    return Decision("recover", survivor, tuple(host for host in hosts if host.reached and host != survivor), _absent(hosts, survivor))
+    return Decision(
+        "recover",
+        survivor,
+        tuple(host for host in hosts if host.reached and host != survivor),
+        _absent(hosts, survivor),
+    )
 
 
 def _returned(hosts: t.Sequence[Host], earlier: Host | None) -> tuple[Host, ...]:
-    """Return the old members that have come back since an interrupted run. Their logs lack the writes since then, whatever their term."""
+    """Return the old members that have come back since an interrupted run.
+
+    Their logs lack the writes since then, whatever their term.
+    """
     if earlier is None or earlier.recovery is None:
         return ()
     outdated = set(earlier.recovery["absent"]) - set(earlier.membership)
@@ -115,22 +131,28 @@ def _returned(hosts: t.Sequence[Host], earlier: Host | None) -> tuple[Host, ...]
 
 
 def _finished(wanted: t.Sequence[Host]) -> Host | None:
-    """Return the survivor of a finished recovery, if the cluster has exactly the wanted members and all of them have data."""
+    """Return the survivor of a finished recovery, if the cluster has exactly the wanted members and all of them have
+    data.
+    """
     servers = [host for host in wanted if host.installed]
     if not all(host.members for host in servers) or any(host.unfinished for host in servers):
         return None
-    return next((host for host in servers if host.recovery and set(host.membership) == {other.node_id for other in servers}), None)
+    return next(
+        (host for host in servers if host.recovery and set(host.membership) == {other.node_id for other in servers}),
+        None,
+    )
 
 
 def _leader_advice(leader: str, earlier: Host | None) -> str:
     if earlier:
         return (
-            f"{leader} leads the old cluster, although an interrupted run has already recovered {earlier.name}. To finish that recovery, "
-            "stop the old members and run again. The writes that they have accepted since then will be lost"
+            f"{leader} leads the old cluster, although an interrupted run has already recovered {earlier.name}. To "
+            "finish that recovery, stop the old members and run again. The writes that they have accepted since then "
+            "will be lost"
         )
     return (
-        f"The cluster needs no recovery, because {leader} is its leader. Run the playbook status to find other faults, and the playbook "
-        "shrink to remove lost servers"
+        f"The cluster needs no recovery, because {leader} is its leader. Run the playbook status to find other faults, "
+        "and the playbook shrink to remove lost servers"
     )
 
 
@@ -138,27 +160,34 @@ def _check_readable(wanted: t.Sequence[Host]) -> None:
     """Refuse to continue without a log that might be the best one."""
     if unreached := [host.name for host in wanted if not host.reached]:
         raise Refused(
-            f"{', '.join(unreached)} cannot be reached, and may have the newest writes. Bring back what you can, and add the hosts that "
-            f"are lost for good to holdfast_remove, such as holdfast_remove={','.join(unreached)}"
+            f"{', '.join(unreached)} cannot be reached, and may have the newest writes. Bring back what you can, and "
+            f"add the hosts that are lost for good to holdfast_remove, such as holdfast_remove={','.join(unreached)}"
         )
     for host in wanted:
         if host.unsupported:
             raise Refused(f"The log of {host.name} cannot be compared with the others: {host.damage}. Follow {BY_HAND}")
         if host.damage:
             raise Refused(
-                f"The log of {host.name} cannot be compared with the others: {host.damage}. To recover without it, add {host.name} to "
-                "holdfast_remove; its files are kept"
+                f"The log of {host.name} cannot be compared with the others: {host.damage}. To recover without it, add "
+                f"{host.name} to holdfast_remove; its files are kept"
             )
         if host.members and not host.installed:
-            raise Refused(f"{host.name} has data, but no service that could run it. Install its server again, or correct holdfast_service")
+            raise Refused(
+                f"{host.name} has data, but no service that could run it. Install its server again, or correct "
+                "holdfast_service"
+            )
 
 
 def _best(holders: t.Sequence[Host]) -> Host:
-    """Return the host with the most up-to-date log. Among equal logs, prefer a host that stays, then a voter, then the first one."""
+    """Return the host with the most up-to-date log.
+
+    Among equal logs, prefer a host that stays, then a voter, then the first one.
+    """
     if not holders:
         raise Refused(
-            "No host that can be reached has Raft data. If a data directory has a folder before-recovery-TIME, move its content back and "
-            "run again. Otherwise restore a snapshot; see Rebuild a lost cluster in docs/backup-and-restore.md"
+            "No host that can be reached has Raft data. If a data directory has a folder before-recovery-TIME, move "
+            "its content back and run again. Otherwise restore a snapshot; see Rebuild a lost cluster in "
+            "docs/backup-and-restore.md"
         )
     if len({host.cluster_id for host in holders}) > 1:
         found = ", ".join(f"{host.name} of {host.cluster_id or 'OpenBao or Vault'}" for host in holders)
@@ -170,15 +199,23 @@ def _best(holders: t.Sequence[Host]) -> Host:
 
 
 def _available_voters(hosts: t.Sequence[Host], holders: t.Sequence[Host], survivor: Host) -> list[str]:
-    """Return the voters that could take part in an election: those with data, and those that run on hosts out of this run's reach."""
+    """Return the voters that could take part in an election: those with data, and those that run on hosts out of this
+    run's reach.
+    """
     running = set(survivor.listening) - {host.node_id for host in hosts if host.reached}
     able = running | {host.node_id for host in holders if not host.removed}
     return sorted(node_id for node_id, votes in survivor.membership.items() if votes and node_id in able)
 
 
 def _check_identity(wanted: t.Sequence[Host], survivor: Host) -> None:
-    """Refuse node IDs that the logs contradict. With a wrong one, the survivor would not be a member of its own cluster."""
-    advice = "Set the right one in its configuration or its unit's VAULT_RAFT_NODE_ID or, if neither has one, in holdfast_node_id"
+    """Refuse node IDs that the logs contradict.
+
+    With a wrong one, the survivor would not be a member of its own cluster.
+    """
+    advice = (
+        "Set the right one in its configuration or its unit's VAULT_RAFT_NODE_ID or, if neither has one, in "
+        "holdfast_node_id"
+    )
     if not survivor.cluster_id and survivor.node_id not in survivor.membership:  # holdfast has its own ID in its log.
         raise Refused(
             f"{survivor.name} seems to have the node ID {survivor.node_id}, but the members in its log are "
@@ -193,18 +230,22 @@ def _check_empty_servers(hosts: t.Sequence[Host]) -> None:
     """Refuse to start servers without data if they would not wait to be joined."""
     if founding := [host.name for host in hosts if host.initializes_itself]:
         raise Refused(
-            f"The configuration of {', '.join(founding)} has an initialize block, so that server would found a second cluster when it "
-            "starts without data. Remove the block, and run again"
+            f"The configuration of {', '.join(founding)} has an initialize block, so that server would found a second "
+            "cluster when it starts without data. Remove the block, and run again"
         )
 
 
 def _check_old_data(wanted: t.Sequence[Host], survivor: Host) -> None:
-    """Refuse if an interrupted run has moved a better log aside. That happens if its own survivor was lost afterwards."""
+    """Refuse if an interrupted run has moved a better log aside.
+
+    That happens if its own survivor was lost afterwards.
+    """
     for host in wanted:
         if not host.members and host.old_position > survivor.position and survivor.recovery is None:
             raise Refused(
-                f"The newest folder before-recovery-TIME in the data directory of {host.name} has newer writes than {survivor.name}. "
-                "Stop that server, move the folder's content back into the data directory, and run again"
+                f"The newest folder before-recovery-TIME in the data directory of {host.name} has newer writes than "
+                f"{survivor.name}. Stop that server, move the folder's content back into the data directory, and run "
+                "again"
             )
 
 
@@ -213,8 +254,8 @@ def _check_space(wanted: t.Sequence[Host], survivor: Host) -> None:
     for host in wanted:
         if host.installed and host.free < survivor.size and not (host == survivor and host.copied):
             raise Refused(
-                f"{host.name} needs {(survivor.size - host.free) // 2**20 + 1} MiB more free space in its data directory, because its "
-                "old data is kept there. Free that space, and run again"
+                f"{host.name} needs {(survivor.size - host.free) // 2**20 + 1} MiB more free space in its data "
+                "directory, because its old data is kept there. Free that space, and run again"
             )
 
 

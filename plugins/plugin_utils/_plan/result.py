@@ -26,7 +26,9 @@ class MemberEntry(t.TypedDict):
 
 
 class RestartLock(t.TypedDict):
-    """The settings with which this run takes the lock, on the leader's host, that lets only one run restart servers at a time."""
+    """The settings with which this run takes the lock, on the leader's host, that lets only one run restart servers at
+    a time.
+    """
 
     holder: str  # an ID of the run
     description: str  # the run as other operators see it, such as `job 7 of AWX`
@@ -43,7 +45,10 @@ class Retention(t.TypedDict):
 
 
 class SnapshotSource(t.TypedDict):
-    """The options of snapshot_fetch for a restore, and the host that runs it. `snapshot` is empty if the file is on the controller."""
+    """The options of snapshot_fetch for a restore, and the host that runs it.
+
+    `snapshot` is empty if the file is on the controller.
+    """
 
     snapshot: str
     cluster_id: str
@@ -223,5 +228,9 @@ def kept(earlier: PlanResult) -> PlanResult:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
     return t.cast(
         PlanResult,
-        {name: value for name, value in earlier.items() if name in PlanResult.__annotations__ and name not in ("made", "warnings")},
+        {
+            name: value
+            for name, value in earlier.items()
+            if name in PlanResult.__annotations__ and name not in ("made", "warnings")
+        },
     )

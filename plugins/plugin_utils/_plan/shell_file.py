@@ -23,7 +23,8 @@ FIND_HOME = """\
 _holdfast_pid=$$
 [ ! -r /proc/self/stat ] || IFS=' ' read -r _holdfast_pid _holdfast_file < /proc/self/stat
 _holdfast_fd=/proc/$_holdfast_pid/fd
-for _holdfast_file in "$0" "$_holdfast_fd/10" "$_holdfast_fd/11" "$_holdfast_fd/12" "$_holdfast_fd/13" "${{BASH_SOURCE:-}}"; do
+for _holdfast_file in "$0" "$_holdfast_fd/10" "$_holdfast_fd/11" "$_holdfast_fd/12" "$_holdfast_fd/13" \
+"${{BASH_SOURCE:-}}"; do
   _holdfast_file=$(readlink -f -- "$_holdfast_file" 2>/dev/null) || continue
   if [ "${{_holdfast_file##*/}}" = env ] && [ -e "${{_holdfast_file%/*}}"/{landmark} ]; then
     _holdfast_home=${{_holdfast_file%/*}}
@@ -39,7 +40,8 @@ if data.startswith(b"$ANSIBLE_VAULT;"):
     try:
         data = subprocess.run(command, input=b"", capture_output=True, check=True, start_new_session=True).stdout
     except (OSError, subprocess.CalledProcessError):
-        sys.exit("No token was set, because its file is encrypted. That needs ansible-vault and ANSIBLE_VAULT_PASSWORD_FILE.")
+        sys.exit("No token was set, because its file is encrypted. "
+                 "That needs ansible-vault and ANSIBLE_VAULT_PASSWORD_FILE.")
 text = re.sub(r"\x1b\[[0-9;]*m", "", data.decode(json.detect_encoding(data), "replace"))
 text = re.sub(r"(?m)^\s*#.*", "", text).strip()
 match = re.search(r"\"(?:root|client)_token\"\s*:\s*\"([^\"]*)", text)

@@ -30,7 +30,8 @@ class Run:
     - `service`: the systemd unit of unmanaged servers.
     - `not_checked`: the checks that were left out, each with the reason.
     - `keys`: the summary lines about keys.
-    - `environment`: the file of shell variables for clients. `client`: a client program on this machine. `program`: the servers' own.
+    - `environment`: the file of shell variables for clients. `client`: a client program on this machine. `program`: the
+      servers' own.
     - `ui`: the inventory turns the web UI on.
     - `before`: the nodes that raft_info returned before an upgrade. `finished`: this run made a rollback impossible.
     """
@@ -58,9 +59,9 @@ class Run:
 def is_built(info: Info, run: Run) -> bool:
     """Return whether the cluster appears to exist.
 
-    It does if its servers are unmanaged, if its keys are stored here, or if a server is initialized. Otherwise it does not if all
-    servers respond. If some do not, it is missing only if they refuse the connection and this controller has neither a token nor a CA,
-    or if check mode predicts its first build.
+    It does if its servers are unmanaged, if its keys are stored here, or if a server is initialized. Otherwise it does
+    not if all servers respond. If some do not, it is missing only if they refuse the connection and this controller has
+    neither a token nor a CA, or if check mode predicts its first build.
     """
     if info["initialized"] or run.service or (run.has_keys and not run.newborn):
         return True
@@ -76,14 +77,26 @@ def upgraded(info: Info, run: Run) -> str:
 
 
 def table(evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
-    """Return the table of members, with aligned columns. A member that is out of service is not healthy, whatever autopilot says."""
+    """Return the table of members, with aligned columns.
+
+    A member that is out of service is not healthy, whatever autopilot says.
+    """
     if evidence.observed.view is None:
         return []
     versions = {server.member.node_id: server.node.version for server in evidence.servers if server.member}
     cells = [list(COLUMNS)]
     for member in evidence.observed.view.servers:
         healthy = is_healthy(evidence, findings, member.node_id)
-        cells.append([member.node_id, member.state, str(member.voter), str(healthy), versions.get(member.node_id, ""), member.api_address])
+        cells.append(
+            [
+                member.node_id,
+                member.state,
+                str(member.voter),
+                str(healthy),
+                versions.get(member.node_id, ""),
+                member.api_address,
+            ]
+        )
     return aligned(cells)
 
 
@@ -97,7 +110,8 @@ def lines(info: Info, run: Run, evidence: Evidence, findings: t.Sequence[Finding
         return [f"cluster {run.name}: not built yet"]
     tolerance = failure_tolerance(evidence, findings)
     found = [
-        f"cluster {run.name}{'' if problems(findings) else ' is healthy'}, failure tolerance: {tolerance if tolerance >= 0 else 'unknown'}",
+        f"cluster {run.name}{'' if problems(findings) else ' is healthy'}, failure tolerance: "
+        f"{tolerance if tolerance >= 0 else 'unknown'}",
         *table(evidence, findings),
     ]
     if versions := upgraded(info, run):
@@ -105,7 +119,10 @@ def lines(info: Info, run: Run, evidence: Evidence, findings: t.Sequence[Finding
     if run.ui:
         found += [f"web UI: {server.node.url}/ui/" for server in evidence.servers if server.node.reachable][:1]
     for finding in findings:
-        found += [f"{'problem' if finding.severity == 'problem' else 'WARNING'}: {finding.cause}", f"  remedy: {finding.remedy}"]
+        found += [
+            f"{'problem' if finding.severity == 'problem' else 'WARNING'}: {finding.cause}",
+            f"  remedy: {finding.remedy}",
+        ]
     if run.waiting:
         found.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
     return [*found, *(f"not checked: {text}" for text in run.not_checked), *run.keys]
@@ -121,9 +138,15 @@ def next_steps(info: Info, run: Run, findings: t.Sequence[Finding], shell: Shell
     if run.waiting:
         steps.append(shell.playbook("rolling_restart"))
     if upgraded(info, run) and not run.finished:
-        steps.append(f"{shell.playbook('upgrade -e holdfast_finish_upgrade=true')}   # once you will not need a rollback")
+        steps.append(
+            f"{shell.playbook('upgrade -e holdfast_finish_upgrade=true')}   # once you will not need a rollback"
+        )
     if run.environment:
-        clients = "every client of Vault and OpenBao" if run.program == "holdfast" else f"`{run.program} status`, like any other client,"
+        clients = (
+            "every client of Vault and OpenBao"
+            if run.program == "holdfast"
+            else f"`{run.program} status`, like any other client,"
+        )
         then = f" && {run.client} status" if run.client else f"   # then {clients} finds the cluster"
         steps.append(f". {shlex.quote(run.environment)}{then}")
     return steps

@@ -35,13 +35,17 @@ class TaskVariables:
     warn: t.Callable[[str], None]
 
     def check(self, plan: Plan) -> None:
-        """Warn about ignored variables. Raise RaftError if one is invalid, or cannot be templated for a host of the play."""
+        """Warn about ignored variables.
+
+        Raise RaftError if one is invalid, or cannot be templated for a host of the play.
+        """
         run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
         if errors := cut_value_errors() or variable_errors(run_variables):
             raise RaftError(f"{'; '.join(errors)}. Nothing was changed")
         for warning in import_warnings(self.import_variables):
             self.warn(warning)
-        # A direct call has no playbook of the user's, but a site.yml in the working directory would get these variables.
+        # A direct call has no playbook of the user's, but a site.yml in the working directory would get these
+        # variables.
         directories = read_invocation(self.loader).directories or [os.getcwd()]
         if warning := self._unseen(plan, directories).message(self._inventory_dir):
             self.warn(warning)
@@ -57,7 +61,9 @@ class TaskVariables:
             check_templates(self.templar, host, variables, names)
 
     def unseen_settings(self, plan: Plan) -> str:
-        """Describe the settings beside the user's playbooks that this playbook does not get, or return an empty string."""
+        """Describe the settings beside the user's playbooks that this playbook does not get, or return an empty
+        string.
+        """
         unseen = self._unseen(plan, read_invocation(self.loader).directories)
         return unseen.message(self._inventory_dir) if unseen.has_settings else ""
 

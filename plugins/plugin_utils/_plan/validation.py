@@ -4,7 +4,8 @@
 
 """Checks that each playbook makes before it contacts a server.
 
-Each rule is a function that returns an error message, or an empty string if the run may continue. No rule changes anything.
+Each rule is a function that returns an error message, or an empty string if the run may continue. No rule changes
+anything.
 """
 
 from __future__ import annotations
@@ -24,8 +25,19 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 Rule = t.Callable[[Plan], str]
-SUPPORT_UNMANAGED = ("rolling_restart", "shrink", "recover_quorum")  # Of the playbooks checked, these also work on unmanaged servers.
-STARTING = ("build", "grow", "upgrade", "rotate_certificates", "rolling_restart", "rekey", "unseal", "restore", "recover_quorum")
+# Of the playbooks checked, these also work on unmanaged servers.
+SUPPORT_UNMANAGED = ("rolling_restart", "shrink", "recover_quorum")
+STARTING = (
+    "build",
+    "grow",
+    "upgrade",
+    "rotate_certificates",
+    "rolling_restart",
+    "rekey",
+    "unseal",
+    "restore",
+    "recover_quorum",
+)
 
 
 def check_managed_servers(plan: Plan) -> str:
@@ -41,8 +53,9 @@ def check_local_cluster(plan: Plan) -> str:
         for name in ("holdfast_local_dir", "ansible_connection"):
             if not plan.hostvars[host].get(name):
                 return (
-                    f"holdfast_local_dir runs the servers on this machine, and the inventory has no {name} for {host}. Nothing was "
-                    "changed. Set holdfast_local_dir and ansible_connection: local for the whole group, in the inventory"
+                    f"holdfast_local_dir runs the servers on this machine, and the inventory has no {name} for {host}. "
+                    "Nothing was changed. Set holdfast_local_dir and ansible_connection: local for the whole group, in "
+                    "the inventory"
                 )
     return ""
 
@@ -52,7 +65,10 @@ def check_unique_settings(plan: Plan) -> str:
     found = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
     if not found:
         return ""
-    return f"Two servers of the inventory share the same setting: {'; '.join(found)}. Nothing was changed; give each its own."
+    return (
+        f"Two servers of the inventory share the same setting: {'; '.join(found)}. Nothing was changed; give each its "
+        "own."
+    )
 
 
 def check_ca_change_covers_all(plan: Plan) -> str:
@@ -62,8 +78,8 @@ def check_ca_change_covers_all(plan: Plan) -> str:
     if not left_out or not (rotated or plan.variables.flag("holdfast_pki_new_ca")):
         return ""
     return (
-        f"All servers of a cluster have one CA, and the play leaves out {', '.join(left_out)}; nothing was changed. Run it without "
-        "--limit, after taking hosts that are gone out of the inventory"
+        f"All servers of a cluster have one CA, and the play leaves out {', '.join(left_out)}; nothing was changed. "
+        "Run it without --limit, after taking hosts that are gone out of the inventory"
     )
 
 
@@ -73,9 +89,9 @@ def check_ca_is_present(plan: Plan) -> str:
     if certificates.known:
         return ""
     return (
-        f"{certificates.trusted} is not on this controller, so the cluster cannot be asked. Nothing was changed. Copy the PKI directory of "
-        "the controller that built the cluster (holdfast_pki_dir, holdfast_ca_cert), or build the cluster first, with the playbook "
-        "holdfast.raft.build."
+        f"{certificates.trusted} is not on this controller, so the cluster cannot be asked. Nothing was changed. Copy "
+        "the PKI directory of the controller that built the cluster (holdfast_pki_dir, holdfast_ca_cert), or build the "
+        "cluster first, with the playbook holdfast.raft.build."
     )
 
 
@@ -84,18 +100,23 @@ def check_own_certificates(plan: Plan) -> str:
     if plan.paths.certificates.own_ca:
         return ""
     return (
-        f"The certificates of the cluster {plan.name} are not made by this collection (holdfast_pki, holdfast_ca_cert). Nothing was "
-        "changed. Bring the new ones to the controller, and use the playbook build: the servers load them without a restart."
+        f"The certificates of the cluster {plan.name} are not made by this collection (holdfast_pki, "
+        "holdfast_ca_cert). Nothing was changed. Bring the new ones to the controller, and use the playbook build: the "
+        "servers load them without a restart."
     )
 
 
 def check_ca_to_rotate(plan: Plan) -> str:
-    """Refuse a rotation without the CA on this controller. The servers are not contacted, as their certificates may have expired."""
+    """Refuse a rotation without the CA on this controller.
+
+    The servers are not contacted, as their certificates may have expired.
+    """
     if os.path.isfile(plan.paths.certificates.ca):
         return ""
     return (
-        f"{plan.paths.certificates.ca} is not on this controller, so there is nothing to rotate. Nothing was changed. Copy the PKI "
-        "directory of the controller that built the cluster (holdfast_pki_dir), or build it first, with the playbook holdfast.raft.build."
+        f"{plan.paths.certificates.ca} is not on this controller, so there is nothing to rotate. Nothing was changed. "
+        "Copy the PKI directory of the controller that built the cluster (holdfast_pki_dir), or build it first, with "
+        "the playbook holdfast.raft.build."
     )
 
 
@@ -103,7 +124,11 @@ def check_hook_files(plan: Plan) -> str:
     """Refuse a holdfast_before_host or holdfast_after_host file that does not exist."""
     given = [plan.variables.path(f"holdfast_{name}_host") for name in ("before", "after")]
     lacking = [path for path in given if path and not os.path.isfile(path)]
-    return f"There is no file {' and no file '.join(lacking)} on this controller. Nothing was restarted." if lacking else ""
+    return (
+        f"There is no file {' and no file '.join(lacking)} on this controller. Nothing was restarted."
+        if lacking
+        else ""
+    )
 
 
 def check_removed_hosts(plan: Plan) -> str:
@@ -111,7 +136,10 @@ def check_removed_hosts(plan: Plan) -> str:
     unknown = [host for host in plan.removed if host not in plan.groups["all"]]
     if not unknown and plan.wanted:
         return ""
-    return f"holdfast_remove must name hosts of the inventory (not: {', '.join(unknown)}) and leave at least one of the group {plan.group}."
+    return (
+        f"holdfast_remove must name hosts of the inventory (not: {', '.join(unknown)}) and leave at least one of the "
+        f"group {plan.group}."
+    )
 
 
 def check_removed_hosts_cluster(plan: Plan) -> str:
@@ -120,23 +148,30 @@ def check_removed_hosts_cluster(plan: Plan) -> str:
     if not foreign:
         return ""
     return (
-        f"{', '.join(foreign)}: not of the cluster {plan.name}, whose group is {plan.group}, but of another one; nothing was changed. Name "
-        "the right group with -e holdfast_group=…"
+        f"{', '.join(foreign)}: not of the cluster {plan.name}, whose group is {plan.group}, but of another one; "
+        "nothing was changed. Name the right group with -e holdfast_group=…"
     )
 
 
 def check_pgp_keys_with_seal(plan: Plan) -> str:
-    """Refuse PGP keys together with auto-unseal. Key holders get their recovery keys from the rekey playbook instead."""
+    """Refuse PGP keys together with auto-unseal.
+
+    Key holders get their recovery keys from the rekey playbook instead.
+    """
     if not (plan.pgp_keys and plan.variables.value("holdfast_seal")):
         return ""
     return (
-        "With holdfast_seal nobody has to unseal a server, and holdfast_pgp_keys has no use in this playbook; nothing was changed. Leave "
-        "it out, and give the key holders their recovery keys with the playbook rekey and -e holdfast_pgp_keys=…"
+        "With holdfast_seal nobody has to unseal a server, and holdfast_pgp_keys has no use in this playbook; nothing "
+        "was changed. Leave it out, and give the key holders their recovery keys with the playbook rekey and -e "
+        "holdfast_pgp_keys=…"
     )
 
 
 def check_seal_key_storage(plan: Plan) -> str:
-    """Refuse to create the static seal key on storage that ends with the job's container. No server unseals without it."""
+    """Refuse to create the static seal key on storage that ends with the job's container.
+
+    No server unseals without it.
+    """
     if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
     fault = _ephemeral.fault(plan.seal_key)
@@ -144,20 +179,33 @@ def check_seal_key_storage(plan: Plan) -> str:
 
 
 def check_seal_key_rotation(plan: Plan) -> str:
-    """Refuse holdfast_rotate_seal_key unless the playbook build generated the static seal key, and every server can get the new one."""
+    """Refuse holdfast_rotate_seal_key unless the playbook build generated the static seal key, and every server can get
+    the new one.
+    """
     if not plan.rotates_seal_key:
         return ""
     static = plan.variables.value("holdfast_seal")["static"] if plan.seal_key else None
     left_out = sorted(set(plan.groups[plan.group]) - (set(plan.initial_hosts) - set(plan.removed)))
     if not plan.seal_key or static:
-        reason = "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see docs/rekey.md"
+        reason = (
+            "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see "
+            "docs/rekey.md"
+        )
     elif plan.in_database:
         reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see docs/rekey.md"
     elif left_out:
-        reason = f"needs every server, and this run leaves out {', '.join(left_out)}. Run it without --limit and holdfast_remove"
+        reason = (
+            f"needs every server, and this run leaves out {', '.join(left_out)}. Run it without --limit and "
+            "holdfast_remove"
+        )
     elif not os.path.isfile(plan.seal_key):
-        reason = f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built the cluster"
-    elif error := _secret_files.encryption_error(plan.seal_key) or _secret_files.encryption_error(plan.previous_seal_key):
+        reason = (
+            f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built "
+            "the cluster"
+        )
+    elif error := _secret_files.encryption_error(plan.seal_key) or _secret_files.encryption_error(
+        plan.previous_seal_key
+    ):
         reason = f"could not store the new key: {error}"
     elif fault := _ephemeral.fault(plan.seal_key):
         reason = f"would lose the new key: {fault}"
@@ -167,7 +215,10 @@ def check_seal_key_rotation(plan: Plan) -> str:
 
 
 def check_snapshot_file(plan: Plan) -> str:
-    """Refuse a restore without a snapshot file. In an AWX workflow, the file that an earlier job saved is the default."""
+    """Refuse a restore without a snapshot file.
+
+    In an AWX workflow, the file that an earlier job saved is the default.
+    """
     if plan.variables.text("holdfast_restore_from"):
         return check_stored_snapshot(plan)
     path = snapshot_given(plan) or absolute(plan.variables.text("holdfast_result_snapshot"))
@@ -176,7 +227,9 @@ def check_snapshot_file(plan: Plan) -> str:
     found = sorted(glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*"))
     cause = f"There is no file {path} on this controller; nothing was restored. " if path else ""
     newest = f". The newest here is {found[-1]}" if found else ""
-    stored = ". For a scheduled snapshot, use -e holdfast_restore_from=latest" if plan.schedule_state == "present" else ""
+    stored = (
+        ". For a scheduled snapshot, use -e holdfast_restore_from=latest" if plan.schedule_state == "present" else ""
+    )
     return f"{cause}Name the file of a snapshot: -e holdfast_snapshot_file=FILE{newest}{stored}"
 
 
@@ -184,21 +237,34 @@ def check_stored_snapshot(plan: Plan) -> str:
     """Refuse a holdfast_restore_from that cannot mean a snapshot at the schedule's target."""
     wanted, keys = plan.variables.text("holdfast_restore_from"), plan.variables.path("holdfast_restore_shares_file")
     if snapshot_given(plan):
-        return "holdfast_restore_from and holdfast_snapshot_file both name a snapshot; nothing was restored. Set only one of them"
+        return (
+            "holdfast_restore_from and holdfast_snapshot_file both name a snapshot; nothing was restored. Set only one "
+            "of them"
+        )
     if not plan.schedule:
-        return "holdfast_restore_from needs the target in holdfast_snapshot_schedule, which is not set. Nothing was restored"
+        return (
+            "holdfast_restore_from needs the target in holdfast_snapshot_schedule, which is not set. Nothing was "
+            "restored"
+        )
     if not choice.is_valid(wanted):
         return (
-            f"holdfast_restore_from must be latest, a cluster ID, or a stored name such as {plan.name}-1a2b3c4d-20260101T020000Z.snap, "
-            f"and not {wanted}. Nothing was restored. For a file on the controller, use holdfast_snapshot_file"
+            "holdfast_restore_from must be latest, a cluster ID, or a stored name such as "
+            f"{plan.name}-1a2b3c4d-20260101T020000Z.snap, and not {wanted}. Nothing was restored. For a file on the "
+            "controller, use holdfast_snapshot_file"
         )
-    return f"There is no file {keys} on this controller; nothing was restored" if keys and not os.path.exists(keys) else ""
+    return (
+        f"There is no file {keys} on this controller; nothing was restored" if keys and not os.path.exists(keys) else ""
+    )
 
 
 def check_restore_confirmation(plan: Plan) -> str:
     """Refuse a restore if holdfast_confirm names another cluster. The confirmation itself is optional."""
     confirmed = plan.variables.text("holdfast_confirm")
-    return f"This is the cluster {plan.name}, not {confirmed}; nothing was restored." if confirmed not in ("", plan.name) else ""
+    return (
+        f"This is the cluster {plan.name}, not {confirmed}; nothing was restored."
+        if confirmed not in ("", plan.name)
+        else ""
+    )
 
 
 def check_key_storage(plan: Plan) -> str:
@@ -209,8 +275,12 @@ def check_key_storage(plan: Plan) -> str:
 
 
 def check_new_key_storage(plan: Plan) -> str:
-    """Refuse to replace the cluster's keys if the new ones would end with the job, or the old ones, which open earlier snapshots."""
-    fault = jobs.lost_key_error(plan.paths.keys.shares_file, plan.paths.old_keys, plan.paths.shares if plan.pgp_keys else "")
+    """Refuse to replace the cluster's keys if the new ones would end with the job, or the old ones, which open earlier
+    snapshots.
+    """
+    fault = jobs.lost_key_error(
+        plan.paths.keys.shares_file, plan.paths.old_keys, plan.paths.shares if plan.pgp_keys else ""
+    )
     return f"{fault}. Nothing was changed" if fault else ""
 
 
@@ -238,13 +308,20 @@ def check_token_password(plan: Plan) -> str:
 
 
 def check_old_keys_directory(plan: Plan) -> str:
-    """Refuse to keep the keys of old snapshots inside holdfast_state_dir, which is deleted with the cluster, or inside a job."""
+    """Refuse to keep the keys of old snapshots inside holdfast_state_dir, which is deleted with the cluster, or inside
+    a job.
+    """
     places = plan.paths
-    if any(map(jobs.persists, (places.keys.shares_file, places.seal_key))) and (fault := jobs.lost_key_error(places.old_keys)):
+    if any(map(jobs.persists, (places.keys.shares_file, places.seal_key))) and (
+        fault := jobs.lost_key_error(places.old_keys)
+    ):
         return f"{fault}. Nothing was changed"
     if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
         return ""
-    return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
+    return (
+        f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in "
+        "holdfast_old_keys_dir"
+    )
 
 
 def check_drill(plan: Plan) -> str:
@@ -256,7 +333,10 @@ def check_drill(plan: Plan) -> str:
     if wanted and not choice.is_valid(wanted):
         return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
     if plan.variables.text("holdfast_restore_from") not in ("", choice.LATEST) and not (wanted or snapshot_given(plan)):
-        return "This playbook does not use holdfast_restore_from, and would try another snapshot. To try that one, set holdfast_drill_from"
+        return (
+            "This playbook does not use holdfast_restore_from, and would try another snapshot. To try that one, set "
+            "holdfast_drill_from"
+        )
     return "Set only one of holdfast_drill_from and holdfast_snapshot_file" if wanted and snapshot_given(plan) else ""
 
 
@@ -288,9 +368,9 @@ def check_clean_covers_all(plan: Plan) -> str:
     if not left_out:
         return ""
     return (
-        f"This would remove the keys and the data of the whole cluster {plan.name}, and the play leaves out {', '.join(left_out)}; nothing "
-        "was removed. Run it without --limit, after taking hosts that are gone out of the inventory. To remove single servers, use the "
-        "playbook shrink with holdfast_remove"
+        f"This would remove the keys and the data of the whole cluster {plan.name}, and the play leaves out "
+        f"{', '.join(left_out)}; nothing was removed. Run it without --limit, after taking hosts that are gone out of "
+        "the inventory. To remove single servers, use the playbook shrink with holdfast_remove"
     )
 
 
@@ -298,11 +378,16 @@ def check_decommission_confirmation(plan: Plan) -> str:
     """Refuse to decommission a cluster unless holdfast_confirm is its name."""
     if plan.variables.text("holdfast_confirm") == plan.name:
         return ""
-    return f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set holdfast_confirm={plan.name}"
+    return (
+        f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set "
+        f"holdfast_confirm={plan.name}"
+    )
 
 
 def check_snapshot_directory(plan: Plan) -> str:
-    """Refuse to remove a cluster whose snapshots are inside holdfast_state_dir, because they would be deleted with it."""
+    """Refuse to remove a cluster whose snapshots are inside holdfast_state_dir, because they would be deleted with
+    it.
+    """
     places, given = plan.paths, snapshot_given(plan)
     found = {places.snapshots} if os.path.exists(places.snapshots) else set()
     if plan.variables.flag("holdfast_backup", True):
@@ -311,8 +396,8 @@ def check_snapshot_directory(plan: Plan) -> str:
     if not lost:
         return ""
     return (
-        f"The snapshots in {' and '.join(f'{path}/' for path in lost)} would go with holdfast_state_dir, which is removed as a whole; "
-        "nothing was changed. Move them, and name another place with holdfast_snapshot_dir"
+        f"The snapshots in {' and '.join(f'{path}/' for path in lost)} would go with holdfast_state_dir, which is "
+        "removed as a whole; nothing was changed. Move them, and name another place with holdfast_snapshot_dir"
     )
 
 
@@ -321,19 +406,22 @@ def check_raft_storage(plan: Plan) -> str:
     if not plan.in_database:
         return ""
     return (
-        f"The data of the cluster {plan.name} is in PostgreSQL, so no server's log has to be recovered. Nothing was changed. Form a new "
-        "cluster on the same database; see With PostgreSQL in docs/quorum-loss.md"
+        f"The data of the cluster {plan.name} is in PostgreSQL, so no server's log has to be recovered. Nothing was "
+        "changed. Form a new cluster on the same database; see With PostgreSQL in docs/quorum-loss.md"
     )
 
 
 def check_recovery_confirmation(plan: Plan) -> str:
-    """Refuse a recovery unless holdfast_confirm is the cluster's name. Check mode needs no confirmation, but refuses a wrong one."""
+    """Refuse a recovery unless holdfast_confirm is the cluster's name.
+
+    Check mode needs no confirmation, but refuses a wrong one.
+    """
     confirmed = plan.variables.text("holdfast_confirm")
     if confirmed == plan.name or (plan.check_mode and not confirmed):
         return ""
     return (
-        f"Writes that only the lost servers of the cluster {plan.name} have would be gone for good; nothing was changed. Run this with "
-        f"--check to see the survivors. To confirm, set holdfast_confirm={plan.name}"
+        f"Writes that only the lost servers of the cluster {plan.name} have would be gone for good; nothing was "
+        f"changed. Run this with --check to see the survivors. To confirm, set holdfast_confirm={plan.name}"
     )
 
 
@@ -343,8 +431,8 @@ def check_recovery_covers_all(plan: Plan) -> str:
     if not left_out:
         return ""
     return (
-        f"A recovery must compare all servers, and the play leaves out {', '.join(left_out)}; nothing was changed. Run it without --limit, "
-        "and name the lost hosts in holdfast_remove"
+        f"A recovery must compare all servers, and the play leaves out {', '.join(left_out)}; nothing was changed. Run "
+        "it without --limit, and name the lost hosts in holdfast_remove"
     )
 
 
@@ -371,8 +459,8 @@ def check_config(plan: Plan) -> str:
         return f"Nothing was changed, because {variable} is invalid: {exc}"
     if paths and not plan.variables.has_list("holdfast_config"):
         return (
-            f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. Nothing was changed. "
-            "If you want that, set holdfast_config to []"
+            f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. "
+            "Nothing was changed. If you want that, set holdfast_config to []"
         )
     return ""
 
@@ -389,7 +477,9 @@ def check_new_mounts(plan: Plan) -> str:
 
 
 def check_config_is_set(plan: Plan) -> str:
-    """Refuse to run the playbook configure without a configuration, which would report success for a misplaced variable."""
+    """Refuse to run the playbook configure without a configuration, which would report success for a misplaced
+    variable.
+    """
     if plan.variables.has_list("holdfast_config"):
         return ""
     return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
@@ -405,7 +495,10 @@ def check_export_file(plan: Plan) -> str:
 def check_schedule(plan: Plan) -> str:
     """Refuse a holdfast_snapshot_schedule that is invalid, or that cannot work with this storage."""
     if plan.schedule and plan.in_database:
-        return "holdfast_snapshot_schedule needs Raft storage. Nothing was changed. Back up PostgreSQL itself, or run the playbook snapshot"
+        return (
+            "holdfast_snapshot_schedule needs Raft storage. Nothing was changed. Back up PostgreSQL itself, or run the "
+            "playbook snapshot"
+        )
     return ""
 
 
@@ -413,14 +506,22 @@ def check_timer_can_run(plan: Plan) -> str:
     """Refuse to schedule snapshots on hosts without systemd."""
     if plan.has_systemd or not plan.schedule:
         return ""
-    return "holdfast_snapshot_schedule needs systemd, and these servers run without it. Nothing was changed. Use the playbook snapshot"
+    return (
+        "holdfast_snapshot_schedule needs systemd, and these servers run without it. Nothing was changed. Use the "
+        "playbook snapshot"
+    )
 
 
 def check_schedule_is_set(plan: Plan) -> str:
-    """Refuse to run the playbook snapshot_schedule without a schedule, which would report success for a misplaced variable."""
+    """Refuse to run the playbook snapshot_schedule without a schedule, which would report success for a misplaced
+    variable.
+    """
     if plan.schedule_state:
         return ""
-    return f"holdfast_snapshot_schedule is not set for the group {plan.group}. Set it, or set it to false to remove the timers"
+    return (
+        f"holdfast_snapshot_schedule is not set for the group {plan.group}. Set it, or set it to false to remove the "
+        "timers"
+    )
 
 
 def check_in_service(plan: Plan) -> str:
@@ -428,19 +529,28 @@ def check_in_service(plan: Plan) -> str:
     if plan.playbook not in STARTING or not os.path.exists(plan.paths.out_of_service):
         return ""
     return (
-        f"The playbook migrate has taken the cluster {plan.name} out of service, and two clusters must not serve the same data. Nothing "
-        "was changed. To return to the old cluster, run migrate with holdfast_back=true; to remove this one, run clean. Only if the "
-        f"other cluster is gone for good, delete {plan.paths.out_of_service}"
+        f"The playbook migrate has taken the cluster {plan.name} out of service, and two clusters must not serve the "
+        "same data. Nothing was changed. To return to the old cluster, run migrate with holdfast_back=true; to remove "
+        f"this one, run clean. Only if the other cluster is gone for good, delete {plan.paths.out_of_service}"
     )
 
 
 def snapshot_given(plan: Plan) -> str:
-    """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
+    """Return the absolute path of holdfast_snapshot_file.
+
+    A relative path starts at ansible-playbook's working directory.
+    """
     return plan.variables.path("holdfast_snapshot_file")
 
 
 NEEDS_TOKEN_LATE = ("build", "grow", "upgrade", "rotate_certificates", "rolling_restart", "recover_quorum")
-BUILD = (check_managed_servers, check_unique_settings, check_ca_change_covers_all, check_pgp_keys_with_seal, check_seal_key_storage)
+BUILD = (
+    check_managed_servers,
+    check_unique_settings,
+    check_ca_change_covers_all,
+    check_pgp_keys_with_seal,
+    check_seal_key_storage,
+)
 SCHEDULE = (check_schedule, check_timer_can_run)
 RULES: dict[str, tuple[Rule, ...]] = {
     "build": (*BUILD, *SCHEDULE, check_config),
@@ -474,9 +584,20 @@ RULES: dict[str, tuple[Rule, ...]] = {
         check_snapshot_storage,
         check_schedule,
     ),
-    "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption, check_schedule),
+    "restore": (
+        check_snapshot_file,
+        check_restore_confirmation,
+        check_key_storage,
+        check_key_encryption,
+        check_schedule,
+    ),
     "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
-    "decommission": (check_managed_servers, check_decommission_confirmation, check_snapshot_directory, check_old_keys_directory),
+    "decommission": (
+        check_managed_servers,
+        check_decommission_confirmation,
+        check_snapshot_directory,
+        check_old_keys_directory,
+    ),
     "status": (check_schedule,),
     "migrate": (check_schedule,),  # Its step `read` checks the two clusters.
     **dict.fromkeys(("snapshot", "policies", "unseal", "seal", "renew_certificates"), ()),

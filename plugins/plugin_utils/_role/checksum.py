@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Verification of a release file against holdfast_release_checksum, which has the syntax of get_url's `checksum` option."""
+"""Verification of a release file against holdfast_release_checksum, which has the syntax of get_url's `checksum`
+option.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,10 @@ from ansible.module_utils import urls
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-FORMS = "write it as ALGORITHM:CHECKSUM or ALGORITHM:URL, such as sha256:9f86d081… or sha256:https://example.com/checksums.txt"
+FORMS = (
+    "write it as ALGORITHM:CHECKSUM or ALGORITHM:URL, such as sha256:9f86d081… or "
+    "sha256:https://example.com/checksums.txt"
+)
 SCHEMES = ("http://", "https://", "ftp://", "file://")
 
 
@@ -25,7 +30,9 @@ def verify(path: str, checksum: str) -> None:
     algorithm = algorithm.lower()
     if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
         raise _error(f"the checksum names no known algorithm; {FORMS}")
-    expected = re.sub(r"\W+", "", _listed(value, os.path.basename(path)) if value.startswith(SCHEMES) else value).lower()
+    expected = re.sub(
+        r"\W+", "", _listed(value, os.path.basename(path)) if value.startswith(SCHEMES) else value
+    ).lower()
     digest = hashlib.new(algorithm)
     if not re.fullmatch(f"[0-9a-f]{{{2 * digest.digest_size}}}", expected):
         raise _error(f"a checksum of {algorithm} must have {2 * digest.digest_size} hexadecimal digits; {FORMS}")
@@ -36,7 +43,9 @@ def verify(path: str, checksum: str) -> None:
     except OSError as exc:
         raise _error(f"{path} cannot be read: {exc.strerror}") from None
     if digest.hexdigest() != expected:
-        raise _error(f"the {algorithm} checksum of {path} is {digest.hexdigest()}, not {expected}. Download the file again")
+        raise _error(
+            f"the {algorithm} checksum of {path} is {digest.hexdigest()}, not {expected}. Download the file again"
+        )
 
 
 def _listed(url: str, name: str) -> str:
@@ -49,12 +58,15 @@ def _listed(url: str, name: str) -> str:
             listing = bytes(response.read())
     except (OSError, ValueError, http.client.HTTPException, urls.ConnectionError) as exc:
         reason = getattr(exc, "reason", None) or type(exc).__name__
-        raise _error(f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself") from None
+        raise _error(
+            f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself"
+        ) from None
     words = listing.decode("utf-8-sig", "replace").split()
     if found := words[0] if len(words) == 1 else in_list(listing, name):
         return found
     raise _error(
-        f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the checksum itself"
+        f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the "
+        "checksum itself"
     )
 
 

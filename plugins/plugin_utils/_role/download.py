@@ -33,7 +33,9 @@ UNCHANGED = ". Nothing was changed"
 
 
 class Source(t.NamedTuple):
-    """The values of holdfast_release, and of holdfast_release_checksum, holdfast_release_mirror and holdfast_release_key."""
+    """The values of holdfast_release, and of holdfast_release_checksum, holdfast_release_mirror and
+    holdfast_release_key.
+    """
 
     release: str
     checksum: str = ""
@@ -42,7 +44,10 @@ class Source(t.NamedTuple):
 
 
 def version_in(release: str) -> Version | None:
-    """Return the version that holdfast_release names, or None if it names a file or a URL. Raise Refused if it is incomplete."""
+    """Return the version that holdfast_release names, or None if it names a file or a URL.
+
+    Raise Refused if it is incomplete.
+    """
     with _refusing():
         return None if os.path.isfile(release) else Version.parse(release)
 
@@ -52,20 +57,32 @@ def is_download(release: str) -> bool:
 
 
 def fetch(source: Source, processor: str, cache: str) -> str:
-    """Return the path of the verified release file for a processor. Download it unless it is in the cache. Raise Refused on failure."""
+    """Return the path of the verified release file for a processor.
+
+    Download it unless it is in the cache. Raise Refused on failure.
+    """
     version = version_in(source.release)
     with _refusing():
         if cache.startswith("~"):
             raise RaftError(f"{UNKNOWN_HOME.format(cache)}; set holdfast_node_archive_cache to an absolute path")
         url = _url(source, version, processor)
         name = os.path.basename(unquote(urlsplit(url).path))
-        # A list of checksums from the same place proves nothing, so for a version only a literal checksum replaces the signature.
+        # A list of checksums from the same place proves nothing, so for a version only a literal checksum replaces the
+        # signature.
         needs_signature = not source.checksum or bool(version and "://" in source.checksum)
         signed = (version or Version.of_file(name)) if needs_signature else None
         if needs_signature and not signed:
-            raise RaftError(f"{_shown(url)} does not have the name of a published file. Set holdfast_release_checksum to verify it")
-        own_key = pathlib.Path(source.key).expanduser().read_bytes() if signed and source.key and "://" not in source.key else None
-        place = pathlib.Path(cache, "releases", hashlib.sha256(repr((_shown(url), source.checksum, own_key)).encode()).hexdigest()[:16])
+            raise RaftError(
+                f"{_shown(url)} does not have the name of a published file. Set holdfast_release_checksum to verify it"
+            )
+        own_key = (
+            pathlib.Path(source.key).expanduser().read_bytes()
+            if signed and source.key and "://" not in source.key
+            else None
+        )
+        place = pathlib.Path(
+            cache, "releases", hashlib.sha256(repr((_shown(url), source.checksum, own_key)).encode()).hexdigest()[:16]
+        )
         os.makedirs(cache, mode=0o700, exist_ok=True)
         (place / "partial").mkdir(parents=True, exist_ok=True)
         with open(place / "verified", "a+", encoding="utf-8") as record:
@@ -86,19 +103,27 @@ def _refusing() -> t.Iterator[None]:
     except RaftError as exc:
         raise Refused(str(exc) if str(exc).endswith(UNCHANGED) else f"holdfast_release: {exc}{UNCHANGED}") from None
     except OSError as exc:
-        raise Refused(f"holdfast_release: {exc.filename or 'the cache'} cannot be used: {exc.strerror}{UNCHANGED}") from None
+        raise Refused(
+            f"holdfast_release: {exc.filename or 'the cache'} cannot be used: {exc.strerror}{UNCHANGED}"
+        ) from None
     except ValueError:
-        raise Refused(f"holdfast_release: a URL is malformed. Percent-encode the special characters of a password{UNCHANGED}") from None
+        raise Refused(
+            f"holdfast_release: a URL is malformed. Percent-encode the special characters of a password{UNCHANGED}"
+        ) from None
 
 
 def _url(source: Source, version: Version | None, processor: str) -> str:
     if not version:
         if urlsplit(source.release).password:
-            raise RaftError("this URL appears in results, so it must have no password. Use ~/.netrc or holdfast_release_mirror")
+            raise RaftError(
+                "this URL appears in results, so it must have no password. Use ~/.netrc or holdfast_release_mirror"
+            )
         return source.release
     base = source.mirror.strip() or PUBLISHERS[version.product].base
     if not base.startswith(checksum.SCHEMES):
-        raise RaftError("holdfast_release_mirror must be a URL, such as https://mirror.example/openbao or file:///srv/openbao")
+        raise RaftError(
+            "holdfast_release_mirror must be a URL, such as https://mirror.example/openbao or file:///srv/openbao"
+        )
     return f"{base.rstrip('/')}/{version.directory}/{version.archive(processor)}"
 
 
@@ -111,18 +136,30 @@ def _digest(path: pathlib.Path) -> str:
 
 
 def _signed_checksum(url: str, name: str, version: Version, key_url: str, own_key: bytes | None) -> str:
-    """Return the checksum of the archive at `url` from the signed list beside it. Only the operator's own key file needs no pin."""
+    """Return the checksum of the archive at `url` from the signed list beside it.
+
+    Only the operator's own key file needs no pin.
+    """
     publisher, directory = PUBLISHERS[version.product], url.rpartition("/")[0]
     advice = "Check the version and holdfast_release_mirror"
     listing, signed = (_content(f"{directory}/{file}", advice) for file in (version.checksums, version.signature))
-    key = _content(key_url or publisher.key, "Name a copy of the key in holdfast_release_key") if own_key is None else own_key
+    key = (
+        _content(key_url or publisher.key, "Name a copy of the key in holdfast_release_key")
+        if own_key is None
+        else own_key
+    )
     where = _shown(f"{directory}/{version.checksums}")
     try:
         expired = signature.verify(listing, signed, key, publisher.fingerprint if own_key is None else "")
     except RaftError as exc:
-        raise RaftError(f"{where} is not trusted, because {exc}. Check holdfast_release_mirror and holdfast_release_key") from None
+        raise RaftError(
+            f"{where} is not trusted, because {exc}. Check holdfast_release_mirror and holdfast_release_key"
+        ) from None
     if expired:
-        Display().warning(f"the key that signed {where} has expired. The signature is valid; check that the publisher has extended the key")
+        Display().warning(
+            f"the key that signed {where} has expired. The signature is valid; check that the publisher has extended "
+            "the key"
+        )
     if found := checksum.in_list(listing, name):
         return found.lower()
     raise RaftError(f"{where} has no checksum for {name}. {advice}, and that it is published for this processor")
@@ -138,7 +175,8 @@ def _download(url: str, path: pathlib.Path, expected: str, own_checksum: str) ->
             os.fsync(stream.fileno())
         if expected not in ("", found):
             raise RaftError(
-                f"{_shown(url)} has the checksum {found}, and the signed list says {expected}. Run again, or use another mirror"
+                f"{_shown(url)} has the checksum {found}, and the signed list says {expected}. Run again, or use "
+                "another mirror"
             )
         if own_checksum:
             checksum.verify(str(partial), own_checksum)
@@ -155,10 +193,17 @@ def _content(url: str, advice: str) -> bytes:
 
 
 def _transfer(url: str, stream: t.BinaryIO, limit: int, advice: str) -> str:
-    """Copy a URL's content into `stream`, and return its SHA-256. Raise RaftError if it is incomplete or longer than `limit`."""
+    """Copy a URL's content into `stream`, and return its SHA-256.
+
+    Raise RaftError if it is incomplete or longer than `limit`.
+    """
     parts, digest, reported = urlsplit(url), hashlib.sha256(), time.monotonic()
     address = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
-    login = {"url_username": unquote(parts.username), "url_password": unquote(parts.password or "")} if parts.username else {}
+    login = (
+        {"url_username": unquote(parts.username), "url_password": unquote(parts.password or "")}
+        if parts.username
+        else {}
+    )
     options = {"force_basic_auth": bool(login), "unredirected_headers": ["authorization"], "decompress": False, **login}
     try:
         with urls.open_url(address, timeout=TIMEOUT_S, **options) as response:
@@ -167,7 +212,10 @@ def _transfer(url: str, stream: t.BinaryIO, limit: int, advice: str) -> str:
                 stream.write(piece)
                 digest.update(piece)
                 if time.monotonic() > reported + PROGRESS_INTERVAL_S:
-                    _say(f"{os.path.basename(parts.path)}: {stream.tell() // MIB}{f' of {size // MIB}' if size else ''} MiB")
+                    _say(
+                        f"{os.path.basename(parts.path)}: {stream.tell() // MIB}{f' of {size // MIB}' if size else ''} "
+                        "MiB"
+                    )
                     reported = time.monotonic()
     except http.client.InvalidURL:
         raise ValueError from None  # Its message may quote a part of the password.

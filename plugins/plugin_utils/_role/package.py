@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The package that is installed on hosts: an OpenBao or Vault release file, or a holdfast archive built on the controller."""
+"""The package that is installed on hosts: an OpenBao or Vault release file, or a holdfast archive built on the
+controller.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +40,8 @@ class Package(t.NamedTuple):
 class Packages:
     """A provider of the file to install on the hosts.
 
-    `archive` is the path of that file, or `auto` to build a holdfast archive with `extras` and store it in the directory `cache`.
+    `archive` is the path of that file, or `auto` to build a holdfast archive with `extras` and store it in the
+    directory `cache`.
     """
 
     def __init__(self, archive: str, extras: t.Sequence[str], cache: str) -> None:
@@ -59,11 +62,17 @@ class Packages:
         return self._build([], check=True)
 
     def built(self, target: str) -> Package:
-        """Return the package for the platform `target` (see build_archive.py), building it if necessary. Raise RaftError on failure."""
+        """Return the package for the platform `target` (see build_archive.py), building it if necessary.
+
+        Raise RaftError on failure.
+        """
         return self.described() if self._archive != "auto" else self._build([target], check=False)
 
     def _read(self) -> Release:
-        """Inspect the release file. That takes seconds and is needed several times for each host, so the result is cached on disk."""
+        """Inspect the release file.
+
+        That takes seconds and is needed several times for each host, so the result is cached on disk.
+        """
         self._check_cache()
         try:
             status = os.stat(self._archive)
@@ -83,7 +92,10 @@ class Packages:
 
     def _check_cache(self) -> None:
         if str(self._cache).startswith("~"):
-            raise RaftError(f"archive_cache: {UNKNOWN_HOME.format(self._cache)}; set holdfast_node_archive_cache to an absolute path")
+            raise RaftError(
+                f"archive_cache: {UNKNOWN_HOME.format(self._cache)}; set holdfast_node_archive_cache to an absolute "
+                "path"
+            )
 
     def _build(self, targets: list[str], check: bool) -> Package:
         self._check_cache()

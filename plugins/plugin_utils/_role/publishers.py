@@ -18,7 +18,9 @@ PROCESSORS = {"x86_64": "amd64", "aarch64": "arm64", "ppc64le": "ppc64le", "s390
 
 
 class Publisher(t.NamedTuple):
-    """The URL above the directories of a product's versions, the URL of its public key, and the fingerprint of the primary key."""
+    """The URL above the directories of a product's versions, the URL of its public key, and the fingerprint of the
+    primary key.
+    """
 
     base: str
     key: str
@@ -47,11 +49,16 @@ class Version(t.NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> Version | None:
-        """Return the version in a text such as `openbao 2.6.2`, or None for a path or URL. Raise RaftError for an incomplete one."""
+        """Return the version in a text such as `openbao 2.6.2`, or None for a path or URL.
+
+        Raise RaftError for an incomplete one.
+        """
         if found := re.fullmatch(rf"(openbao|bao|vault)\s+v?({NUMBER})", text.strip().lower()):
             return cls(VAULT if found[1] == "vault" else OPENBAO, found[2])
         if re.fullmatch(r"[a-z]*[\s=@:-]*(v?\d[\d.]*(\+\w+)?|latest)|openbao|vault", text.strip().lower()):
-            raise RaftError(f"write the product and its whole version, such as `openbao 2.6.2` or `vault 2.0.1`, and not `{text}`")
+            raise RaftError(
+                f"write the product and its whole version, such as `openbao 2.6.2` or `vault 2.0.1`, and not `{text}`"
+            )
         return None
 
     @classmethod
@@ -77,7 +84,9 @@ class Version(t.NamedTuple):
     def archive(self, processor: str) -> str:
         """Return the name of the archive for a processor, as `uname -m` calls it. Raise RaftError if none is known."""
         if processor not in PROCESSORS:
-            raise RaftError(f"no archive is known for the processor {processor}. Give the URL or the path of a release file instead")
+            raise RaftError(
+                f"no archive is known for the processor {processor}. Give the URL or the path of a release file instead"
+            )
         name = PROCESSORS[processor]
         if self.product == VAULT:
             return f"vault_{self.number}_linux_{name}.zip"

@@ -31,9 +31,21 @@ def verify(content: bytes, signature: bytes, key: bytes, fingerprint: str) -> bo
     with tempfile.TemporaryDirectory() as home:
         for name, data in (("keyring", _keyring(key)), ("signature", signature), ("content", content)):
             pathlib.Path(home, name).write_bytes(data)
-        command = ["gpgv", "--homedir", home, "--status-fd", "1", "--keyring", f"{home}/keyring", f"{home}/signature", f"{home}/content"]
+        command = [
+            "gpgv",
+            "--homedir",
+            home,
+            "--status-fd",
+            "1",
+            "--keyring",
+            f"{home}/keyring",
+            f"{home}/signature",
+            f"{home}/content",
+        ]
         try:
-            done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False)
+            done = subprocess.run(
+                command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False
+            )
         except FileNotFoundError:
             raise RaftError("the controller has no gpgv. Install the package gpgv (on RHEL: gnupg2)") from None
     # The exit status does not tell an expired or revoked key, so only the status lines count.
@@ -54,7 +66,10 @@ def _keyring(key: bytes) -> bytes:
     """Return all keys in a key file in binary form, because gpgv cannot read ASCII armor."""
     text = key.decode("utf-16" if key[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8", "replace")
     try:
-        blocks = [base64.b64decode("".join(re.findall(r"(?m)^\s*([A-Za-z0-9+/]+=*)\s*$", block))) for block in BLOCK.findall(text)]
+        blocks = [
+            base64.b64decode("".join(re.findall(r"(?m)^\s*([A-Za-z0-9+/]+=*)\s*$", block)))
+            for block in BLOCK.findall(text)
+        ]
     except ValueError:
         blocks = []
     if not blocks and key[:1] not in (b"\x98", b"\x99", b"\xc6"):  # The tags of a public key packet.

@@ -15,7 +15,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import LABELS
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._products import (
+    HOLDFAST,
+    KINDS,
+    OPENBAO,
+    VAULT,
+    version_numbers,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import is_secret, settings_of
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
@@ -24,10 +30,18 @@ PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
 BACKENDS = {"postgresql": "postgresql"}
 SEALS = {"awskms": "aws"}
 WITHOUT_AUDIT = ("0.0.", "0.1.")  # Prefixes of the holdfast versions that have no audit devices.
-PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")  # OpenBao has them built in until 2.6.
+# OpenBao has them built in until 2.6.
+PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")
 
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
-STRING_KEYS = ("leader_api_addr", "auto_join", "auto_join_scheme", "leader_tls_servername", *PEM, *(f"{name}_file" for name in PEM))
+STRING_KEYS = (
+    "leader_api_addr",
+    "auto_join",
+    "auto_join_scheme",
+    "leader_tls_servername",
+    *PEM,
+    *(f"{name}_file" for name in PEM),
+)
 SECRET_HINT = "put it into holdfast_environment, which is kept in a file that only the node's account may read"
 VARIABLES = {
     "access_key_id": "AWS_ACCESS_KEY_ID",
@@ -37,7 +51,8 @@ VARIABLES = {
 RESERVED_VARIABLES = ("HOLDFAST_CONFIG_HASH", "NOTIFY_SOCKET")
 # Any of these environment variables tells the server where its database is.
 DATABASE_VARIABLES = ("BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL", "PGHOST", "PGHOSTADDR", "PGSERVICE")
-# The settings that plain HCL must not have, each with the variable to use. The checks before a restart would not see them.
+# The settings that plain HCL must not have, each with the variable to use. The checks before a restart would not see
+# them.
 NOT_IN_HCL = {
     **dict.fromkeys(("storage", "backend"), "holdfast_node_storage_settings"),
     **dict.fromkeys(("ha_storage", "ha_backend"), "holdfast_node_ha_storage_settings"),
@@ -50,13 +65,20 @@ NOT_IN_HCL = {
 
 
 def hcl_errors(text: str | None, settings: t.Collection[str]) -> list[str]:
-    """Return the errors in plain HCL that is added to a configuration with these `settings`. No error quotes a value."""
+    """Return the errors in plain HCL that is added to a configuration with these `settings`.
+
+    No error quotes a value.
+    """
     try:
         names = dict.fromkeys(item.name for item in hcl.parse(text))
     except RaftError as exc:
         return [str(exc)]
     found = [f"{name} cannot be set here; use {NOT_IN_HCL[name]}" for name in names if name in NOT_IN_HCL]
-    return found + [f"{name} is also in holdfast_node_settings; remove one" for name in names if name in settings and name not in LABELS]
+    return found + [
+        f"{name} is also in holdfast_node_settings; remove one"
+        for name in names
+        if name in settings and name not in LABELS
+    ]
 
 
 def release_error(release: Release, storage: str, non_voter: bool) -> str:
@@ -71,16 +93,25 @@ def release_error(release: Release, storage: str, non_voter: bool) -> str:
 def seal_plugin_error(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
     """Return an error if this OpenBao release would not start with the seal, or an empty string."""
     lacking = [seal_type for seal_type in seal if seal_type in PLUGIN_SEALS]
-    if not lacking or "plugin" in settings or release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
+    if (
+        not lacking
+        or "plugin" in settings
+        or release.server != OPENBAO.name
+        or version_numbers(release.version) < (2, 7)
+    ):
         return ""
     return (
-        f"holdfast_seal: OpenBao {release.version} has the seal {lacking[0]} only as a plugin, so no server would start. Put the plugin on "
-        "every host and declare it in holdfast_node_settings (plugin, plugin_directory), or stay with OpenBao 2.6"
+        f"holdfast_seal: OpenBao {release.version} has the seal {lacking[0]} only as a plugin, so no server would "
+        "start. Put the plugin on every host and declare it in holdfast_node_settings (plugin, plugin_directory), or "
+        "stay with OpenBao 2.6"
     )
 
 
 def seal_or_audit_error(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:
-    """Return an error if the seal or the audit devices are invalid for this product and version. The error quotes no secret."""
+    """Return an error if the seal or the audit devices are invalid for this product and version.
+
+    The error quotes no secret.
+    """
     if not isinstance(seal, dict) or not all(isinstance(block, (dict, type(None))) for block in seal.values()):
         return "holdfast_seal must be a dictionary of the kind of seal and its settings, such as {static: {}}"
     if "static" in seal and server == VAULT.name:
@@ -93,7 +124,10 @@ def seal_or_audit_error(seal: t.Any, audit: t.Any, server: str, version: str = "
 
 
 def _audit_error(devices: t.Sequence[Device], version: str) -> str:
-    """Check holdfast's audit devices without contacting a host. The server validates the remaining options before it restarts."""
+    """Check holdfast's audit devices without contacting a host.
+
+    The server validates the remaining options before it restarts.
+    """
     if version.startswith(WITHOUT_AUDIT):
         return f"holdfast_audit: holdfast {version} has no audit devices; leave it out, or install a later version"
     for device in devices:
@@ -107,7 +141,8 @@ def _audit_error(devices: t.Sequence[Device], version: str) -> str:
 def needed_extras(
     expressions: t.Sequence[str], storage: str = "raft", packed: t.Sequence[str] = (), seals: t.Iterable[str] = ()
 ) -> list[str]:
-    """Return a message for each optional dependency (extra) that the server's configuration needs and that is not in `packed`.
+    """Return a message for each optional dependency (extra) that the server's configuration needs and that is not in
+    `packed`.
 
     Raise RaftError if one of the auto_join `expressions` is invalid.
     """
@@ -152,7 +187,10 @@ def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
     for key in settings:
         if is_secret(key):
             name = f", as {VARIABLES[key]}" if key in VARIABLES else ""
-            yield f"the value of {key} in auto_join is a secret and would be written to the configuration: {SECRET_HINT}{name}"
+            yield (
+                f"the value of {key} in auto_join is a secret and would be written to the configuration: "
+                f"{SECRET_HINT}{name}"
+            )
     if stanza.get("auto_join_scheme") not in (None, "", "http", "https"):
         yield "auto_join_scheme must be http or https"
     port = stanza.get("auto_join_port")
@@ -183,7 +221,9 @@ def environment_errors(variables: t.Any) -> list[str]:
     return found
 
 
-def storage_errors(storage: str, url: t.Any, variables: t.Mapping[str, t.Any], searches: t.Sequence[t.Any] = ()) -> list[str]:
+def storage_errors(
+    storage: str, url: t.Any, variables: t.Mapping[str, t.Any], searches: t.Sequence[t.Any] = ()
+) -> list[str]:
     """Return the errors in the storage settings, without quoting `url`.
 
     `searches` are the retry_join and auto_join settings, which cannot be combined with a database.
@@ -197,10 +237,13 @@ def storage_errors(storage: str, url: t.Any, variables: t.Mapping[str, t.Any], s
         except RaftError as exc:
             found.append(f"holdfast_postgresql_url: {exc}")
     elif not any(variables.get(name) for name in DATABASE_VARIABLES):
-        found.append("holdfast_postgresql_url is missing: it says where the database is, such as postgres://user:password@host:5432/name")
+        found.append(
+            "holdfast_postgresql_url is missing: it says where the database is, such as "
+            "postgres://user:password@host:5432/name"
+        )
     if any(searches):
         found.append(
-            "holdfast_retry_join and holdfast_auto_join are for the storage raft: here a server finds its cluster through the database; "
-            "leave them out"
+            "holdfast_retry_join and holdfast_auto_join are for the storage raft: here a server finds its cluster "
+            "through the database; leave them out"
         )
     return found

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The planning steps of the playbooks that build or restart servers. They run raft_preflight and decide what to do on each host."""
+"""The planning steps of the playbooks that build or restart servers.
+
+They run raft_preflight and decide what to do on each host.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import HOL
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import (
+    REBOOT_LOCK_S,
+    RESTART_LOCK_S,
+    Plan,
+    RunModule,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_new_mounts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall, ports, restarts
@@ -23,22 +31,32 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewa
 # Variables of the holdfast_pki role that the playbooks also read.
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 
-PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh", "warnings")  # copied into the plan
+# copied into the plan
+PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh", "warnings")
 
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
     pki = pki_options(plan) if plan.paths.certificates.kept else {}
     restart = plan.variables.flag("holdfast_restart", True)
-    more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.variables.value("holdfast_audit"))}
+    more = {
+        "restart": restart,
+        "pki": pki or None,
+        "ca_key": _ca_key(plan),
+        "audit": bool(plan.variables.value("holdfast_audit")),
+    }
     hosts = [{**host, "new_defaults": bool(_seen(plan, host["host"]).get("new_defaults"))} for host in _survey(plan)]
     found = run_module("raft_preflight", **_options(plan), hosts=hosts, **more, **_closed_ports(plan, hosts))
     if plan.playbook == "grow" and not found["initialized"]:
-        raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
+        raise RaftError(
+            "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
+        )
     seal_key_due = _seal_key_due(plan, found)
     # These restart immediately, because the new configuration may have the seal key that they lack.
     stuck = [] if plan.leave_sealed else found["stuck"]
-    installing = [host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)]
+    installing = [
+        host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)
+    ]
     restarting = [host for host in found["restarting"] if host not in stuck]
     return {
         **_restart_entries(plan, found),
@@ -48,7 +66,8 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         **_membership(plan, found),
         **_network(plan, found),
         "installing": installing,
-        "settled": found["settled"] and not installing,  # Otherwise the summary would show the servers as they were before the run.
+        # Otherwise the summary would show the servers as they were before the run.
+        "settled": found["settled"] and not installing,
         "pki": pki,
         "certificates_due": found["certificates_due"],
         "seal_key_due": seal_key_due,
@@ -93,7 +112,10 @@ def _is_up_to_date(plan: Plan, host: str) -> bool:
 
 
 def _will_serve(plan: Plan, found: ModuleResult) -> bool:
-    """Return whether the cluster serves requests at the end of the run. Check mode and key holders can leave it sealed."""
+    """Return whether the cluster serves requests at the end of the run.
+
+    Check mode and key holders can leave it sealed.
+    """
     unseals = not (plan.leave_sealed or plan.check_mode)
     return unseals or (found["initialized"] and 2 * len(found["unsealing"]) < len(plan.members) - len(found["joining"]))
 
@@ -109,14 +131,16 @@ def _configures(plan: Plan, found: ModuleResult) -> bool:
         raise RaftError(error)
     if found["initialized"] and not found["token"]:
         raise RaftError(
-            "holdfast_config needs a token that may read the membership and write the declared paths, and this controller has none. "
-            "Nothing was changed; set holdfast_token_file"
+            "holdfast_config needs a token that may read the membership and write the declared paths, and this "
+            "controller has none. Nothing was changed; set holdfast_token_file"
         )
     return _will_serve(plan, found)
 
 
 def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
-    """Return whether audit devices must be enabled through the API, because some servers cannot declare them in their configuration."""
+    """Return whether audit devices must be enabled through the API, because some servers cannot declare them in their
+    configuration.
+    """
     kinds = {server.partition(" ")[0] for server in _servers(plan)}
     asked = bool(plan.variables.value("holdfast_audit")) and not all(KINDS[kind].declares_audit for kind in kinds)
     return asked and (initialized or not (plan.leave_sealed or plan.check_mode))
@@ -131,9 +155,9 @@ def _seal_key_due(plan: Plan, found: ModuleResult) -> bool:
         return False
     if found["automatic"] and found["seal_type"] in ("", "static"):
         raise RaftError(
-            f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing was changed. Copy "
-            "it from the controller that built the cluster, or copy current_key from a server's configuration into it. If they "
-            "still use unseal keys, start them first"
+            f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing "
+            "was changed. Copy it from the controller that built the cluster, or copy current_key from a server's "
+            "configuration into it. If they still use unseal keys, start them first"
         )
     return True
 
@@ -151,11 +175,15 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     away = found["unsealing"] if service and not plan.leave_sealed else []
     if away:
         units = ", ".join(dict.fromkeys(map(plan.service_of, away)))
-        raise RaftError(f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the server first.")
+        raise RaftError(
+            f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the server "
+            "first."
+        )
     if found["failing_seal"] and not plan.variables.flag("holdfast_force"):
         raise RaftError(
-            f"{', '.join(found['failing_seal'])}: the seal does not work, so a restart would leave the server sealed. Nothing was "
-            "restarted; its log says why. If the restart brings the repair, such as a new token, set holdfast_force=true."
+            f"{', '.join(found['failing_seal'])}: the seal does not work, so a restart would leave the server sealed. "
+            "Nothing was restarted; its log says why. If the restart brings the repair, such as a new token, set "
+            "holdfast_force=true."
         )
     if installs:
         _seal_key_due(plan, found)
@@ -167,7 +195,10 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
 
 
 def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Record the servers' versions at the start of an upgrade. Raise RaftError if another product responds at an inventory address."""
+    """Record the servers' versions at the start of an upgrade.
+
+    Raise RaftError if another product responds at an inventory address.
+    """
     if not plan.release:  # With a release file, the build inspects the hosts first.
         hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
         run_module("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
@@ -175,18 +206,31 @@ def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResu
 
 
 def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
-    """Raise RaftError unless this controller can start, unseal and join `hosts` after quorum loss. Return the plan for the certificates.
+    """Raise RaftError unless this controller can start, unseal and join `hosts` after quorum loss.
+
+    Return the plan for the certificates.
 
     `keyless` is true if the run needs no unseal keys.
     """
     pki = pki_options(plan) if not plan.service and plan.paths.certificates.kept else {}
-    options = {**_options(plan), "leave_sealed": keyless, "installs": not plan.service, "pki": pki or None, "ca_key": _ca_key(plan)}
+    options = {
+        **_options(plan),
+        "leave_sealed": keyless,
+        "installs": not plan.service,
+        "pki": pki or None,
+        "ca_key": _ca_key(plan),
+    }
     options.update(_closed_ports(plan, hosts))
-    return {"pki": pki, "certificates_due": run_module("raft_preflight", **options, hosts=hosts, recovery=True)["certificates_due"]}
+    return {
+        "pki": pki,
+        "certificates_due": run_module("raft_preflight", **options, hosts=hosts, recovery=True)["certificates_due"],
+    }
 
 
 def _survey(plan: Plan) -> list[Options]:
-    return [preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()]
+    return [
+        preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()
+    ]
 
 
 def _options(plan: Plan) -> Options:
@@ -254,7 +298,8 @@ def pki_options(plan: Plan) -> Options:
 
 
 def rotated_after(plan: Plan) -> int:
-    """Return the age in days from which the playbook rotate_certificates replaces a certificate: 1, or 0 with holdfast_force.
+    """Return the age in days from which the playbook rotate_certificates replaces a certificate: 1, or 0 with
+    holdfast_force.
 
     With one day, a second run right after the first changes nothing.
     """
@@ -275,7 +320,8 @@ def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
             "holder": holder(plan.paths.home),
             "description": _describe_run(plan),
             "seconds": seconds,
-            "timeout": max(plan.variables.number("holdfast_wait_timeout", 120), seconds + 10),  # Another run's lock expires by then.
+            # Another run's lock expires by then.
+            "timeout": max(plan.variables.number("holdfast_wait_timeout", 120), seconds + 10),
         },
     }
 
@@ -290,7 +336,8 @@ def _describe_run(plan: Plan) -> str:
 def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
     """Return the plan entries for initializing, unsealing and joining servers.
 
-    If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any server needed them.
+    If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any
+    server needed them.
     """
     here = {host: member for host, member in plan.members.items() if host in plan.play_hosts}
     asked, api = found["asked"], plan.api()
@@ -299,11 +346,15 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
     reads = found["token"] or not found["initialized"]
     # In check mode, a server that is not running yet cannot be contacted.
     predicted = [host for host in here if plan.check_mode and not _seen(plan, host).get("running")]
-    left = {*found["unsealing"], *found["joining"]} if plan.leave_sealed else set()  # The key holders unseal these later.
+    # The key holders unseal these later.
+    left = {*found["unsealing"], *found["joining"]} if plan.leave_sealed else set()
     joining = [
         host
         for host, member in here.items()
-        if reads and member.url in asked and host not in predicted and (host in found["joining"] or not plan.leave_sealed)
+        if reads
+        and member.url in asked
+        and host not in predicted
+        and (host in found["joining"] or not plan.leave_sealed)
     ]
     return {
         "unsettled": list(here) if works else [],
@@ -312,7 +363,9 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
         "first": first,
         "joining": joining,
         "joins_at_once": _joins_at_once(plan, api),
-        "voters": [member.node_id for host, member in here.items() if reads and host not in left and not member.non_voter],
+        "voters": [
+            member.node_id for host, member in here.items() if reads and host not in left and not member.non_voter
+        ],
         "new_cluster": new_cluster(plan),
         "join_keys": {
             "shares_file": "" if plan.leave_sealed else api["shares_file"],
@@ -325,7 +378,8 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
 def _joins_at_once(plan: Plan, api: Options) -> bool:
     """Return whether servers may join in parallel.
 
-    Only holdfast is known to queue joins. A command that supplies keys or the token may ask its user, so it runs for one server at a time.
+    Only holdfast is known to queue joins. A command that supplies keys or the token may ask its user, so it runs for
+    one server at a time.
     """
     return _servers(plan) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
 
@@ -339,8 +393,10 @@ def key_holder_steps(plan: Plan, _run_module: RunModule, earlier: PlanResult) ->
         else f"Give each key holder one of the unseal keys in {plan.paths.keys.place}, and delete them there."
     )
     return {
-        "said": f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "
-        f"{earlier['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook holdfast.raft.unseal with that "
-        "key (holdfast_shares_file) and holdfast_partial=true. Then run this playbook again, and once more after they have unsealed the "
-        "servers that join."
+        "said": (
+            f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "
+            f"{earlier['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook "
+            "holdfast.raft.unseal with that key (holdfast_shares_file) and holdfast_partial=true. Then run this "
+            "playbook again, and once more after they have unsealed the servers that join."
+        )
     }

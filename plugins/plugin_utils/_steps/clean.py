@@ -4,8 +4,8 @@
 
 """The plan for removing a cluster.
 
-Another group may use the same directories on the controller. Keys and certificates are therefore deleted only if they are known to belong
-to this cluster.
+Another group may use the same directories on the controller. Keys and certificates are therefore deleted only if they
+are known to belong to this cluster.
 """
 
 from __future__ import annotations
@@ -27,7 +27,9 @@ def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanR
 
 
 def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan a cluster's removal: find out whether the key file on the controller belongs to it, while its servers still respond."""
+    """Plan a cluster's removal: find out whether the key file on the controller belongs to it, while its servers still
+    respond.
+    """
     path = plan.paths.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
     owners = plan.paths.keys.owners
@@ -55,30 +57,44 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     asked = (
         {}
         if plan.check_mode
-        else run_module("raft_info", probe=False, url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file="")
+        else run_module(
+            "raft_info", probe=False, url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file=""
+        )
     )
     running = [node["url"] for node in asked.get("nodes", ()) if node["initialized"]]
     if running:
         raise RaftError(
-            f"{', '.join(running)}: an initialised server still responds there, "
-            f"though the servers of the group {plan.group} were removed. Keys and "
-            "certificates stay on the controller. Correct the inventory (holdfast_node_instance, directories, the group), and run it again"
+            f"{', '.join(running)}: an initialised server still responds there, though the servers of the group "
+            f"{plan.group} were removed. Keys and certificates stay on the controller. Correct the inventory "
+            "(holdfast_node_instance, directories, the group), and run it again"
         )
     paths = plan.paths
     if earlier["keeps"]:
         return {
-            "kept": f"{paths.keys.shares_file} holds the unseal keys of "
-            f"{', '.join(earlier['owners']) or 'a cluster that is not known'}, not known to be those of the cluster {plan.name}. They were "
-            f"left there, and so were the certificates in {paths.certificates.directory}. If their cluster is gone, remove them by hand"
+            "kept": (
+                f"{paths.keys.shares_file} holds the unseal keys of "
+                f"{', '.join(earlier['owners']) or 'a cluster that is not known'}, not known to be those of the "
+                f"cluster {plan.name}. They were left there, and so were the certificates in "
+                f"{paths.certificates.directory}. If their cluster is gone, remove them by hand"
+            )
         }
     shares = paths.keys.shares_file
     files = [shares, f"{shares}.pending", f"{shares}.lock"] if shares else []
-    files += [paths.shares, paths.seal_key, paths.previous_seal_key, paths.environment, paths.migration, paths.out_of_service]
+    files += [
+        paths.shares,
+        paths.seal_key,
+        paths.previous_seal_key,
+        paths.environment,
+        paths.migration,
+        paths.out_of_service,
+    ]
     files += [paths.mark, f"{paths.home}/{LOCK_FILE}"]
     if paths.state and not _has_other_servers(paths.state):
         files.append(paths.state)
     gone = [
-        host for host in plan.play_hosts if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""
+        host
+        for host in plan.play_hosts
+        if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""
     ]
     return {
         "saved": _keys_of_snapshots(plan),
@@ -89,26 +105,29 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
 
 
 def last_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """List the key files to save for the last snapshot of a decommissioned cluster. Raise RaftError if its seal key is missing."""
+    """List the key files to save for the last snapshot of a decommissioned cluster.
+
+    Raise RaftError if its seal key is missing.
+    """
     if plan.seal_key and not os.path.isfile(plan.seal_key):
         raise RaftError(
-            f"The seal key {plan.seal_key} is not on this controller, and without it the cluster's last snapshot could not be restored. "
-            "Nothing was removed. Copy it from the "
-            "controller that built the cluster, or set holdfast_backup=false"
+            f"The seal key {plan.seal_key} is not on this controller, and without it the cluster's last snapshot could "
+            "not be restored. Nothing was removed. Copy it from the controller that built the cluster, or set "
+            "holdfast_backup=false"
         )
     stem = f"{plan.paths.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
     saved, notes = [], []
     if plan.seal_key:
         saved.append({"src": plan.seal_key, "dest": f"{stem}.seal.key"})
         notes.append(
-            f"the last snapshot opens only with the key in {stem}.seal.key (mode 0600): copy it to secrets/seal.key before you build the "
-            "new cluster"
+            f"the last snapshot opens only with the key in {stem}.seal.key (mode 0600): copy it to secrets/seal.key "
+            "before you build the new cluster"
         )
     if os.path.isfile(plan.paths.keys.shares_file):  # Otherwise a command stores the keys, and continues to do so.
         saved.append({"src": plan.paths.keys.shares_file, "dest": f"{stem}.keys.json"})
         notes.append(
-            f"the unseal keys and the token that open the last snapshot are in {stem}.keys.json (mode 0600). To restore it into a new "
-            "cluster, give this file as holdfast_restore_shares_file"
+            f"the unseal keys and the token that open the last snapshot are in {stem}.keys.json (mode 0600). To "
+            "restore it into a new cluster, give this file as holdfast_restore_shares_file"
         )
     return {"saved": saved, "notes": notes}
 
@@ -119,12 +138,18 @@ def _keys_of_snapshots(plan: Plan) -> list[Options]:
     These are the snapshots on this controller, and those that a scheduled job has stored elsewhere.
     """
     paths = plan.paths
-    scheduled = plan.schedule_state or any((plan.hostvars[host].get("_hf_unscheduled") or {}).get("changed") for host in plan.play_hosts)
-    if not scheduled and not any(glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
+    scheduled = plan.schedule_state or any(
+        (plan.hostvars[host].get("_hf_unscheduled") or {}).get("changed") for host in plan.play_hosts
+    )
+    if not scheduled and not any(
+        glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")
+    ):
         return []
     return paths.unsaved("clean", [paths.keys.shares_file, paths.seal_key, paths.previous_seal_key])
 
 
 def _has_other_servers(state: str) -> bool:
-    """Return whether the directory holdfast_state_dir still holds processes or data of servers from another inventory group."""
+    """Return whether the directory holdfast_state_dir still holds processes or data of servers from another inventory
+    group.
+    """
     return any(glob.glob(f"{glob.escape(state)}/{place}") for place in ("run/*/state.json", "lib/*/*"))

@@ -17,28 +17,40 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role.download impor
 def candidates(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts that could run the drill, so that the playbook finds out which of them it can log in to.
 
-    If this kind of cluster allows no drill, raise RaftError. In a workflow, only say so, because that must not prevent its upgrades.
+    If this kind of cluster allows no drill, raise RaftError. In a workflow, only say so, because that must not prevent
+    its upgrades.
     """
     if reason := _obstacle(plan):
         if plan.playbook != "drill" or not plan.variables.text("holdfast_result_snapshot"):
             raise RaftError(reason)
         return {"no_drill": reason}
     named = plan.variables.text("holdfast_drill_host")
-    return {"no_drill": "", "inspecting": [named] if named else [host for host in plan.play_hosts if host in plan.wanted]}
+    return {
+        "no_drill": "",
+        "inspecting": [named] if named else [host for host in plan.play_hosts if host in plan.wanted],
+    }
 
 
 def _obstacle(plan: Plan) -> str:
     """Return the reason why the inventory allows no drill, or an empty string."""
-    verdict, verb = ("No drill is possible", "Test") if plan.playbook == "drill" else ("No snapshot can be opened", "Use")
+    verdict, verb = (
+        ("No drill is possible", "Test") if plan.playbook == "drill" else ("No snapshot can be opened", "Use")
+    )
     if plan.in_database:
         return f"{verdict}, because the data is in PostgreSQL. {verb} the database's own backups instead"
     if plan.leave_sealed and not plan.variables.text("holdfast_restore_shares_file"):
-        return f"{verdict}, because the key holders have the unseal keys. Give enough of them in holdfast_restore_shares_file"
+        return (
+            f"{verdict}, because the key holders have the unseal keys. Give enough of them in "
+            "holdfast_restore_shares_file"
+        )
     return ""
 
 
 def drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Choose the host, and the options of raft_drill that hold no secret. The cluster need not respond, and no token is needed."""
+    """Choose the host, and the options of raft_drill that hold no secret.
+
+    The cluster need not respond, and no token is needed.
+    """
     errors = {host: (plan.hostvars[host].get("_hf_host") or {}).get("error") for host in earlier["inspecting"]}
     found = run_module("raft_info", probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
     nodes = dict(zip(plan.wanted, found.get("nodes", ())))
@@ -47,7 +59,10 @@ def drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
         raise RaftError(f"no host can run the drill: {'; '.join(f'{host}: {error}' for host, error in errors.items())}")
     host = min(usable, key=lambda name: _rank(nodes.get(name, {})))
     identities = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
-    return {"drilling": host, "drill": {"cluster_id": identities.pop() if len(identities) == 1 else "", **_options(plan, host)}}
+    return {
+        "drilling": host,
+        "drill": {"cluster_id": identities.pop() if len(identities) == 1 else "", **_options(plan, host)},
+    }
 
 
 def _rank(node: ModuleResult) -> int:

@@ -18,7 +18,10 @@ UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\
 
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
-    """Return the error (`fault`), and the hosts whose logs may explain it. Without `result`, it is the error of the rescued task."""
+    """Return the error (`fault`), and the hosts whose logs may explain it.
+
+    Without `result`, it is the error of the rescued task.
+    """
     results = [plan.result, *(plan.hostvars[host].get("ansible_failed_result") or {} for host in plan.initial_hosts)]
     fault = next((str(result["msg"]) for result in results if result.get("msg")), "The task above has failed")
     wanted = UNEXPLAINED.search(fault) and plan.variables.flag("holdfast_status_hosts", True)
@@ -26,7 +29,9 @@ def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleRes
 
 
 def fail(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
-    """Raise RaftError with the error in `result`, which the step `hosts` has returned, and with the errors in the logs."""
+    """Raise RaftError with the error in `result`, which the step `hosts` has returned, and with the errors in the
+    logs.
+    """
     raise RaftError(with_logs(plan, plan.result["fault"], plan.result["inspecting"]))
 
 

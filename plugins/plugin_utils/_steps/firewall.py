@@ -20,7 +20,10 @@ SETTING = "holdfast_firewall"
 
 
 def applies(plan: Plan) -> bool:
-    """Return whether the cluster has managed servers that use the network. A local cluster has only loopback addresses."""
+    """Return whether the cluster has managed servers that use the network.
+
+    A local cluster has only loopback addresses.
+    """
     hosts = (endpoint(url)[0] for member in plan.members.values() for url in (member.url, member.cluster_addr))
     return not plan.service and not all(map(is_loopback, hosts))
 
@@ -31,7 +34,10 @@ def facts(plan: Plan, host: str) -> ModuleResult:
 
 
 def managed(plan: Plan, hosts: t.Sequence[str], new: bool) -> list[str]:
-    """Return those of `hosts` that get rules. By default, a `new` cluster gets them, and so does one that already has some."""
+    """Return those of `hosts` that get rules.
+
+    By default, a `new` cluster gets them, and so does one that already has some.
+    """
     default = new or any(facts(plan, host).get("managed") for host in hosts)
     return [host for host in _filtering(plan, hosts) if facts(plan, host)["root"] and _setting(plan, host, default)]
 
@@ -43,16 +49,22 @@ def warnings(plan: Plan, hosts: t.Sequence[str], opening: t.Collection[str]) -> 
         if host not in opening and _setting(plan, host, True):
             groups.setdefault((facts(plan, host)["firewalls"][0], facts(plan, host)["root"]), []).append(host)
     return [
-        f"{name} is active on {', '.join(names)}, and the playbooks do not manage its rules{'' if root else ' without root'}. Set "
-        f"{SETTING if root else 'holdfast_node_become'}: true to let them open the servers' ports, or {SETTING}: false if you do that"
+        f"{name} is active on {', '.join(names)}, and the playbooks do not manage its "
+        f"rules{'' if root else ' without root'}. Set {SETTING if root else 'holdfast_node_become'}: true to let them "
+        f"open the servers' ports, or {SETTING}: false if you do that"
         for (name, root), names in groups.items()
     ]
 
 
 def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str]) -> FirewallPlan:
-    """Plan the rules on `hosts` for the inventory's members. `keep` has the node IDs of the actual members, if they are known."""
+    """Plan the rules on `hosts` for the inventory's members.
+
+    `keep` has the node IDs of the actual members, if they are known.
+    """
     members = {
-        member.node_id: sorted({endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(plan, host).get("source", "")} - {""})
+        member.node_id: sorted(
+            {endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(plan, host).get("source", "")} - {""}
+        )
         for host, member in plan.members.items()
         if hosts
     }
@@ -81,7 +93,9 @@ def advice(plan: Plan, host: str, rule: Rule) -> str:
 
 def api_advice(plan: Plan, hosts: t.Sequence[str]) -> dict[str, str]:
     """Map each host with an active firewall to the advice for opening its API port."""
-    return {host: advice(plan, host, Rule(endpoint(facts(plan, host)["listen"][0])[1])) for host in _filtering(plan, hosts)}
+    return {
+        host: advice(plan, host, Rule(endpoint(facts(plan, host)["listen"][0])[1])) for host in _filtering(plan, hosts)
+    }
 
 
 def _filtering(plan: Plan, hosts: t.Sequence[str]) -> list[str]:
@@ -89,6 +103,11 @@ def _filtering(plan: Plan, hosts: t.Sequence[str]) -> list[str]:
 
 
 def _setting(plan: Plan, host: str, default: bool) -> bool:
-    """Return holdfast_firewall for a host. The run's variables include those of its first host, which must not apply to the others."""
+    """Return holdfast_firewall for a host.
+
+    The run's variables include those of its first host, which must not apply to the others.
+    """
     of_play = plan.hostvars[plan.play_hosts[0]].get(SETTING) is None
-    return flag(plan.hostvars[host].get(SETTING), plan.variables.flag("holdfast_firewall", default) if of_play else default)
+    return flag(
+        plan.hostvars[host].get(SETTING), plan.variables.flag("holdfast_firewall", default) if of_play else default
+    )

@@ -29,6 +29,7 @@ def restored(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResu
     found = restore.restore(as_restore(plan, old_plan(plan)), run_module, {})
     if not found["has_token"]:
         raise RaftError(
-            f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set holdfast_token_file"
+            f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set "
+            "holdfast_token_file"
         )
     return {**found, "empty_cluster_id": earlier.get("empty_cluster_id", "")}

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The examination of both clusters before a migration. It collects every reason against the move, and changes nothing."""
+"""The examination of both clusters before a migration.
+
+It collects every reason against the move, and changes nothing.
+"""
 
 from __future__ import annotations
 
@@ -28,8 +31,15 @@ class Examination:
         old, new = clusters.old, clusters.new
         api = restore.restore(new, clusters.on_new, {})["api"]
         self._token = {**token_of(new), "token_file": api["token_file"], "token_command": api["token_command"]}
-        infos = [clusters.on_old("raft_info", True, probe=False), clusters.on_new("raft_info", True, probe=False, **self._token)]
-        if fault := rules.cluster_error(old, infos[0]) or rules.cluster_error(new, infos[1]) or rules.version_error(old, new, infos):
+        infos = [
+            clusters.on_old("raft_info", True, probe=False),
+            clusters.on_new("raft_info", True, probe=False, **self._token),
+        ]
+        if (
+            fault := rules.cluster_error(old, infos[0])
+            or rules.cluster_error(new, infos[1])
+            or rules.version_error(old, new, infos)
+        ):
             raise RaftError(fault)
         self._source, self._target = (info["nodes"][0]["product"] for info in infos)
         self._refusals: list[str] = []
@@ -51,14 +61,17 @@ class Examination:
                 except RaftError as exc:
                     self._refusals.append(f"The trial of the move failed: {exc}")
         audit = AuditMove.of(old, new, KINDS[self._target], report)
-        reasons = [text.rstrip(".") for text in (*self._refusals, *audit.refusals(), conversion.refusal(report)) if text]
+        reasons = [
+            text.rstrip(".") for text in (*self._refusals, *audit.refusals(), conversion.refusal(report)) if text
+        ]
         return {
             "said": [
                 f"from {old.name} ({self._source}) to {new.name} ({self._target})",
                 *conversion.describe(report),
                 *self._said,
                 *audit.notes(),
-                "stop all writers first: a write between the last snapshot and the stop of the old cluster does not move",
+                "stop all writers first: a write between the last snapshot and the stop of the old cluster does not "
+                "move",
             ],
             "audit_devices": audit.arriving(),
             "findings": report["findings"],
@@ -76,14 +89,20 @@ class Examination:
         )
 
     def _try(self, report: conversion.Report, directory: str) -> conversion.Report:
-        """Return the report with what the converter and the trial find. A failure of the trial is added to the refusals."""
+        """Return the report with what the converter and the trial find.
+
+        A failure of the trial is added to the refusals.
+        """
         clusters, snapshot = self._clusters, f"{directory}/old.snap"
         trial = Trial(clusters, directory, report, self._token)
         clusters.on_old("raft_snapshot", path=snapshot, allow_ephemeral=True)
         if converts(self._source, self._target):
             original, snapshot = snapshot, f"{directory}/new.snap"
             converted = clusters.convert(original, self._target, dest=snapshot)
-            report = merged(report, {**converted, "findings": [one.entry(report["accepted"]) for one in findings.lost_logins(converted)]})
+            report = merged(
+                report,
+                {**converted, "findings": [one.entry(report["accepted"]) for one in findings.lost_logins(converted)]},
+            )
             if missing := [entry["name"] for entry in converted["left_behind"] if not entry["accepted"]]:
                 converted = clusters.convert(original, self._target, missing, dest=snapshot)
             if converted["refusals"]:
@@ -95,9 +114,14 @@ class Examination:
             self._refusals.append(f"{self._target} has failed on a copy of the old cluster's data: {exc}")
             return report
         self._said.append(said)
-        entries = {entry["name"]: entry for entry in (*report["findings"], *(finding.entry(report["accepted"]) for finding in found))}
+        entries = {
+            entry["name"]: entry
+            for entry in (*report["findings"], *(finding.entry(report["accepted"]) for finding in found))
+        }
         if unused := [name for name in clusters.leave_behind if findings.is_name(name) and name not in entries]:
-            self._said.append(f"note: holdfast_leave_behind accepts differences that were not found: {', '.join(unused)}")
+            self._said.append(
+                f"note: holdfast_leave_behind accepts differences that were not found: {', '.join(unused)}"
+            )
         return {**report, "findings": list(entries.values())}
 
 
@@ -107,7 +131,14 @@ def converts(source: str, target: str) -> bool:
 
 
 def merged(checked: conversion.Report, converted: conversion.Report) -> conversion.Report:
-    """Combine the reports of migration_check and of the converter. Lists are joined, and otherwise the converter's entries count."""
-    both = [name for name, value in converted.items() if isinstance(value, list) and isinstance(checked.get(name), list)]
-    joined = {name: [*converted[name], *(item for item in checked[name] if item not in converted[name])] for name in both}
+    """Combine the reports of migration_check and of the converter.
+
+    Lists are joined, and otherwise the converter's entries count.
+    """
+    both = [
+        name for name, value in converted.items() if isinstance(value, list) and isinstance(checked.get(name), list)
+    ]
+    joined = {
+        name: [*converted[name], *(item for item in checked[name] if item not in converted[name])] for name in both
+    }
     return {**checked, **converted, **joined}

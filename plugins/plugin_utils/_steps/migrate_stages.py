@@ -2,7 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The steps of a migration. Each acts only at certain stages of the record, so a repeated run continues an interrupted one.
+"""The steps of a migration.
+
+Each acts only at certain stages of the record, so a repeated run continues an interrupted one.
 
 Between two steps, the playbook stops the hosts in `stopping` and then starts those in `starting`.
 """
@@ -31,7 +33,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restor
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.migrate_check import Examination, converts, merged
 
 SNAPSHOT_ATTEMPTS = 3
-LONGEST_REPEATED_S = 60  # Vault writes its own counters every few minutes, so a longer attempt seldom ends without a write.
+# Vault writes its own counters every few minutes, so a longer attempt seldom ends without a write.
+LONGEST_REPEATED_S = 60
 POLL_INTERVAL_S = 0.5
 
 
@@ -44,7 +47,9 @@ class Migration:
         self._directory = self._new.paths.migration
         self._record = record.Record.load(self._directory)
         self._back = self._new.variables.flag("holdfast_back")
-        self._snapshot, self._converted, self._inventory = (f"{self._directory}/{name}" for name in ("old.snap", "new.snap", "inventory"))
+        self._snapshot, self._converted, self._inventory = (
+            f"{self._directory}/{name}" for name in ("old.snap", "new.snap", "inventory")
+        )
         self.changed = False
         if self._first and self._record.stage != "done":
             clusters.fill_only(self._first)
@@ -52,7 +57,11 @@ class Migration:
     def plan(self) -> PlanResult:
         """Check the run, and prepare the servers for continuing an interrupted one."""
         stage, old, new, filled = self._record.stage, self._old, self._new, self._clusters.filled
-        _refuse(rules.record_error(self._record, self._back, old, new) or rules.host_error(old) or rules.host_error(new, self._first))
+        _refuse(
+            rules.record_error(self._record, self._back, old, new)
+            or rules.host_error(old)
+            or rules.host_error(new, self._first)
+        )
         if stage in ("none", "begun") and not self._back:
             return self._look()
         if stage in record.HAS_COPY and not self._back:
@@ -60,7 +69,10 @@ class Migration:
         if new.check_mode:
             self.changed = stage != ("returned" if self._back else "done")
             return {
-                "said": [f"the migration is at the stage {stage}, and a run would {'go back' if self._back else 'continue'} from there"]
+                "said": [
+                    f"the migration is at the stage {stage}, and a run would {'go back' if self._back else 'continue'} "
+                    "from there"
+                ]
             }
         if self._back:
             self._advance(record.BACK.get(stage, stage))
@@ -68,7 +80,11 @@ class Migration:
         if stage == "stopping":
             return {"starting": old.wanted}
         # OpenBao and Vault may need a restart before they accept the restored keys.
-        down = [host for host, node in self._clusters.nodes(filled).items() if node["sealed"]] if stage in record.HAS_COPY else []
+        down = (
+            [host for host, node in self._clusters.nodes(filled).items() if node["sealed"]]
+            if stage in record.HAS_COPY
+            else []
+        )
         return {"stopping": down, "starting": down} if stage != "done" else {}
 
     def _look(self) -> PlanResult:
@@ -99,8 +115,12 @@ class Migration:
         # The inventory comes second, so that the proof notices a write that the snapshot has missed.
         for _attempt in range(SNAPSHOT_ATTEMPTS):
             began = time.monotonic()
-            found.index = clusters.on_old("raft_snapshot", path=self._snapshot, force=True, allow_ephemeral=True)["index"]
-            clusters.on_old("migration_proof", state="recorded", path=self._inventory, run_id=found.run_id, report=found.report)
+            found.index = clusters.on_old("raft_snapshot", path=self._snapshot, force=True, allow_ephemeral=True)[
+                "index"
+            ]
+            clusters.on_old(
+                "migration_proof", state="recorded", path=self._inventory, run_id=found.run_id, report=found.report
+            )
             if self._index() <= found.index or time.monotonic() - began > LONGEST_REPEATED_S:
                 break
         self._advance("stopping")
@@ -129,9 +149,14 @@ class Migration:
         return {}
 
     def _send(self) -> PlanResult:
-        """Restore the snapshot. After an interruption, the new cluster may be sealed, with its own keys or with the old cluster's."""
+        """Restore the snapshot.
+
+        After an interruption, the new cluster may be sealed, with its own keys or with the old cluster's.
+        """
         clusters, new = self._clusters, self._clusters.filled
-        if any(node["sealed"] for node in clusters.nodes(new).values()) and clusters.unseal(new, tolerate=True).get("failed"):
+        if any(node["sealed"] for node in clusters.nodes(new).values()) and clusters.unseal(new, tolerate=True).get(
+            "failed"
+        ):
             clusters.unseal(new, shares_file=new.paths.keys.shares_file, shares_command=new.paths.keys.shares_command)
         self._wait_for_leader(new)
         token = {**token_of(new), **restore.restore(new, clusters.on_new, {})["restore_token"]}
@@ -161,21 +186,32 @@ class Migration:
         return {"stopping": restarting, "starting": restarting}
 
     def _remove_followers(self, token: Options) -> None:
-        """Leave the leader as the only member. OpenBao and Vault do not wait for a slow follower during a restore, and then reject it."""
+        """Leave the leader as the only member.
+
+        OpenBao and Vault do not wait for a slow follower during a restore, and then reject it.
+        """
         clusters, ids = self._clusters, restore.node_ids(self._new, "_hf_data")
         if not self._first:
             nodes = clusters.nodes(self._new)
-            self._record.report["first"] = max(nodes, key=lambda host: (nodes[host]["is_leader"], not self._new.members[host].non_voter))
+            self._record.report["first"] = max(
+                nodes, key=lambda host: (nodes[host]["is_leader"], not self._new.members[host].non_voter)
+            )
             self._record.store(self._directory)
             clusters.fill_only(self._first)
-        clusters.on_new("raft_peer", node_ids=[ids[host] for host in ids if host != self._first], state="absent", **token)
+        clusters.on_new(
+            "raft_peer", node_ids=[ids[host] for host in ids if host != self._first], state="absent", **token
+        )
 
     def unseal(self) -> PlanResult:
         """Unseal the new cluster with the old cluster's keys, and plan the replacement of its stored keys."""
         if self._record.stage in ("restored", "proven"):
             with self._or_go_back():
                 self._open(self._clusters.filled)
-        return {**restore.restore(self._new, self._clusters.on_new, {}), "keys_due": True} if self._record.stage == "restored" else {}
+        return (
+            {**restore.restore(self._new, self._clusters.on_new, {}), "keys_due": True}
+            if self._record.stage == "restored"
+            else {}
+        )
 
     def prove(self) -> PlanResult:
         """Compare the new cluster with the inventory of the old one."""
@@ -206,10 +242,16 @@ class Migration:
         clusters, new, ids = self._clusters, self._new, restore.node_ids(self._new, "_hf_data")
         members = [member["node_id"] for member in clusters.on_copy("raft_info", probe=False)["members"]]
         if ids[self._first] not in members:
-            raise RaftError(f"The data has moved, but the membership of {new.name} cannot be read on {self._first}. Run this again")
-        others, api = [host for host in new.wanted if host != self._first], restore.restore(new, clusters.on_new, {})["api"]
+            raise RaftError(
+                f"The data has moved, but the membership of {new.name} cannot be read on {self._first}. Run this again"
+            )
+        others, api = (
+            [host for host in new.wanted if host != self._first],
+            restore.restore(new, clusters.on_new, {})["api"],
+        )
         found = restore.rejoin(new, ids, others, new.members[self._first].url, api)
-        return {**found, "emptied": [host for host in others if ids[host] not in members]}  # An interrupted run has joined the rest.
+        # An interrupted run has joined the rest.
+        return {**found, "emptied": [host for host in others if ids[host] not in members]}
 
     def release(self) -> PlanResult:
         """Have the old cluster started if the run goes back, once no server with a copy of its data responds."""
@@ -235,24 +277,39 @@ class Migration:
             self._advance("returned" if found.stage == "returning" else "none")
         _remove(self._snapshot, self._converted, self._inventory)
         if found.stage == "done":
-            return {"moved": new.wanted, "said": self._next_steps(), "empty_cluster_id": found.report.get("empty_cluster_id", "")}
+            return {
+                "moved": new.wanted,
+                "said": self._next_steps(),
+                "empty_cluster_id": found.report.get("empty_cluster_id", ""),
+            }
         said = f"the cluster {old.name} is in service again, and {new.name} is still empty"
         if found.stage == "none":
             shutil.rmtree(self._directory)
         else:
-            said = f"the cluster {old.name} is in service again, and {new.name} is stopped. Before another attempt, clean and build it"
+            said = (
+                f"the cluster {old.name} is in service again, and {new.name} is stopped. Before another attempt, clean "
+                "and build it"
+            )
         lines = [said, *warnings]
-        fault = f"The migration failed: {found.fault.rstrip('.') or 'an earlier run had begun to go back'}. So {'. '.join(lines)}"
+        fault = (
+            f"The migration failed: {found.fault.rstrip('.') or 'an earlier run had begun to go back'}. So "
+            f"{'. '.join(lines)}"
+        )
         return {"said": lines} if self._back else {"fault": fault}
 
     def _rotated_passwords(self) -> list[str]:
         """Return a warning about the static roles whose password the old cluster no longer knows, or nothing."""
         ours, theirs = self._clusters.on_old("migration_target")["rotations"], self._record.report.get("rotations")
-        paths = [path for path in sorted(ours) if theirs is None or unix_time(ours[path]) != unix_time(theirs.get(path, ours[path]))]
+        paths = [
+            path
+            for path in sorted(ours)
+            if theirs is None or unix_time(ours[path]) != unix_time(theirs.get(path, ours[path]))
+        ]
         commands = ", ".join(re.sub(r"/static-roles?/", "/rotate-role/", path, count=1) for path in paths)
         return [
-            f"WARNING: {self._new.name} {'may have' if theirs is None else 'has'} changed the passwords of {', '.join(paths)}, so "
-            f"those that {self._old.name} returns no longer work. To replace them, write to {commands}"
+            f"WARNING: {self._new.name} {'may have' if theirs is None else 'has'} changed the passwords of "
+            f"{', '.join(paths)}, so those that {self._old.name} returns no longer work. To replace them, write to "
+            f"{commands}"
         ] * bool(paths)
 
     def _next_steps(self) -> list[str]:
@@ -262,15 +319,21 @@ class Migration:
         return [
             f"the cluster {new.name} has taken over, with the keys of {old.name}, which is stopped and disabled",
             *conversion.describe(self._record.report),
-            f"note: Raft log entries after the snapshot, which did not move: {self._record.late_entries}. Servers write a few themselves",
-            f"point the clients to {', '.join(new.api()['url'])}, with the CA {new.paths.certificates.trusted or 'of the system'}",
-            f"to go back, without the writes since now: {command_line.command(back, new.variables.text('playbook_dir'), sources)}",
+            f"note: Raft log entries after the snapshot, which did not move: {self._record.late_entries}. Servers "
+            "write a few themselves",
+            f"point the clients to {', '.join(new.api()['url'])}, with the CA "
+            f"{new.paths.certificates.trusted or 'of the system'}",
+            "to go back, without the writes since now: "
+            f"{command_line.command(back, new.variables.text('playbook_dir'), sources)}",
         ]
 
     def plays(self) -> PlanResult:
         """Return the hosts of the plays that have work at this stage, so that no other play is announced."""
         stage, hosts = self._record.stage, [] if self._new.check_mode else self._new.wanted
-        return {"moving": hosts if stage in record.MOVING else [], "returning": hosts if stage in record.GOING_BACK else []}
+        return {
+            "moving": hosts if stage in record.MOVING else [],
+            "returning": hosts if stage in record.GOING_BACK else [],
+        }
 
     @property
     def _first(self) -> str:
@@ -299,7 +362,9 @@ class Migration:
     def _require_stopped(self, plan: Plan, advice: str) -> None:
         """Raise RaftError if any server of a cluster responds."""
         if running := [host for host, node in self._clusters.nodes(plan).items() if not node["silent"]]:
-            raise RaftError(f"The cluster {plan.name} must be stopped now, and it responds on {', '.join(running)}. {advice}")
+            raise RaftError(
+                f"The cluster {plan.name} must be stopped now, and it responds on {', '.join(running)}. {advice}"
+            )
 
     def _open(self, plan: Plan) -> None:
         """Unseal a cluster with the old cluster's keys, and wait for its leader."""
@@ -320,7 +385,9 @@ class Migration:
 
 def describe_proof(proof: ModuleResult) -> list[str]:
     """Return the lines that say what migration_proof has found equal, and what it has not compared."""
-    equal, excused = (", ".join(f"{name}: {count}" for name, count in proof[key].items()) for key in ("counts", "not_compared"))
+    equal, excused = (
+        ", ".join(f"{name}: {count}" for name, count in proof[key].items()) for key in ("counts", "not_compared")
+    )
     mounts = ", ".join(proof["settings_only"])
     return [
         f"equal in both clusters ({equal})",

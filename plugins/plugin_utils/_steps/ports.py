@@ -25,7 +25,9 @@ API, CLUSTER = 0, 1  # the positions in a server's pair of addresses
 
 
 class Failure(t.NamedTuple):
-    """A failed connection from the host `origin`, whose address is `source`, to the API or CLUSTER port of the host `target`."""
+    """A failed connection from the host `origin`, whose address is `source`, to the API or CLUSTER port of the host
+    `target`.
+    """
 
     origin: str
     target: str
@@ -61,15 +63,23 @@ def verdict(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleRe
     """Raise RaftError if a port is closed that the run needs. Return warnings about the other closed ports."""
     checked, opened = earlier["port_checks"], earlier["firewall"]["node_ids"]
     predicted = [host for host in opened if plan.check_mode and _result(plan, host, "_hf_firewall").get("changed")]
-    closed = [found for found in _failures(plan, checked) if found.target not in predicted and _is_closed(plan, checked, found)]
+    closed = [
+        found
+        for found in _failures(plan, checked)
+        if found.target not in predicted and _is_closed(plan, checked, found)
+    ]
     messages = [_describe(plan, found, found.target in opened) for found in closed]
     if any(_is_needed(plan, checked, found) for found in closed) and not plan.variables.flag("holdfast_force"):
-        raise RaftError("\n".join([*messages, "No server was changed. Run the playbook again when these ports are open"]))
+        raise RaftError(
+            "\n".join([*messages, "No server was changed. Run the playbook again when these ports are open"])
+        )
     # raft_preflight could not try these hosts from the controller, because they had no rules yet.
     waiting = [plan.members[host] for host in opened if host not in predicted and not _is_running(plan, host)]
     if waiting:
         hosts = [preflight.Host(member.host, member.node_id, member.url) for member in waiting]
-        preflight.check_reachable(hosts, cut_off([host.url for host in hosts], Settings()), outcome="only firewall rules were changed")
+        preflight.check_reachable(
+            hosts, cut_off([host.url for host in hosts], Settings()), outcome="only firewall rules were changed"
+        )
     return {"warnings": messages}
 
 
@@ -86,12 +96,17 @@ def _is_closed(plan: Plan, checked: t.Mapping[str, PortCheck], found: Failure) -
         is_up = plan.members[found.target].url not in _result(plan, found.origin, "_hf_connected")["failures"]
         return is_up and found.reason != REFUSED
     address = checked[found.target]["listen"][found.kind]
-    listened = all(address in _result(plan, found.target, name).get("listening", ()) for name in ("_hf_connected", "_hf_listened"))
+    listened = all(
+        address in _result(plan, found.target, name).get("listening", ()) for name in ("_hf_connected", "_hf_listened")
+    )
     return listened or found.reason != REFUSED
 
 
 def _is_needed(plan: Plan, checked: t.Mapping[str, PortCheck], found: Failure) -> bool:
-    """Return whether the cluster needs a connection. A server joins through a member's API, and any voter may have to lead."""
+    """Return whether the cluster needs a connection.
+
+    A server joins through a member's API, and any voter may have to lead.
+    """
     if found.kind == API:
         return not (found.target in checked and checked[found.target]["joins"])
     return not (plan.members[found.origin].non_voter and plan.members[found.target].non_voter)
@@ -113,14 +128,16 @@ def _describe(plan: Plan, found: Failure, opened: bool) -> str:
         return f"{problem} Run the playbook without --limit, or run as root on {target}: {commands}"
     if not facts["firewalls"]:
         return (
-            f"{problem} Neither firewalld nor ufw is active on {target}, whose server listens on {facts['listen'][kind]}. Allow TCP from "
-            f"{source} in the network's firewall or security group, or on {target}, for example with: "
-            f"ip{'6' if ':' in source else ''}tables -I INPUT -p tcp -s {source} --dport {rule.port} -j ACCEPT"
+            f"{problem} Neither firewalld nor ufw is active on {target}, whose server listens on "
+            f"{facts['listen'][kind]}. Allow TCP from {source} in the network's firewall or security group, or on "
+            f"{target}, for example with: ip{'6' if ':' in source else ''}tables -I INPUT -p tcp -s {source} --dport "
+            f"{rule.port} -j ACCEPT"
         )
     if opened:
         return (
-            f"{problem} {target} has rules for the inventory's addresses, so look for a rule that denies this, also in the network. If "
-            f"the inventory lacks {source}, run as root on {target}: {FIREWALLS[facts['firewalls'][0]].advice(rule)}"
+            f"{problem} {target} has rules for the inventory's addresses, so look for a rule that denies this, also in "
+            f"the network. If the inventory lacks {source}, run as root on {target}: "
+            f"{FIREWALLS[facts['firewalls'][0]].advice(rule)}"
         )
     return f"{problem} {firewall.advice(plan, target, rule)}"
 

@@ -36,30 +36,37 @@ def rekey(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
 
 
 def outcome(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return the summary of a rekey: where the old and the new keys are stored, and whether the cluster accepts the new ones.
+    """Return the summary of a rekey: where the old and the new keys are stored, and whether the cluster accepts the new
+    ones.
 
     The cluster's status is read without a token, because the token may not be allowed to read the membership.
     """
     said = [
-        f"The new keys are in {plan.paths.keys.place}. The old ones are in {plan.result['former_shares_file']}, with the token that is "
-        "stored beside them. They open the snapshots that were saved until now, so delete the file with the last of those."
+        f"The new keys are in {plan.paths.keys.place}. The old ones are in {plan.result['former_shares_file']}, with "
+        "the token that is stored beside them. They open the snapshots that were saved until now, so delete the file "
+        "with the last of those."
     ]
     if earlier["rotating"]:
         said.append(
-            f"The new seal key is in {plan.seal_key}: back it up now. Those snapshots also need the old one, which is in the same "
-            "directory as the old keys."
+            f"The new seal key is in {plan.seal_key}: back it up now. Those snapshots also need the old one, which is "
+            "in the same directory as the old keys."
         )
     if plan.result.get("share_files"):
         said.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
     try:
-        lines, fault = report_keys(plan, run_module, run_module("raft_info", probe=False, token="", token_file="", token_command=[]))
+        lines, fault = report_keys(
+            plan, run_module, run_module("raft_info", probe=False, token="", token_file="", token_command=[])
+        )
     except RaftError as exc:  # The operator must still learn where the keys are.
         lines, fault = [], str(exc)
     return {"said": [*said, *lines], "key_fault": fault}
 
 
 def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan the rotation of the seal key, or the rest of one that was interrupted. Raise RaftError if it could not be finished."""
+    """Plan the rotation of the seal key, or the rest of one that was interrupted.
+
+    Raise RaftError if it could not be finished.
+    """
     restarts = rolling_restart(plan, run_module, earlier)
     proofs = run_module("raft_keys_info", seal_key_file=plan.seal_key, previous_seal_key_file=plan.previous_seal_key)
     if proofs["seal_type"] != "static":
@@ -67,16 +74,20 @@ def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRes
             f"The cluster has the seal {proofs['seal_type']}, not static, so it has no seal key to rotate. "
             "Nothing was changed; run the playbook build first"
         )
-    for name, what in (("seal_key", f"seal key in {plan.seal_key}"), ("shares", f"recovery keys in {plan.paths.keys.place}")):
+    for name, what in (
+        ("seal_key", f"seal key in {plan.seal_key}"),
+        ("shares", f"recovery keys in {plan.paths.keys.place}"),
+    ):
         if proofs[name]["status"] != "proven":
             reason = proofs[name]["reason"] or "the cluster has another one"
             raise RaftError(
-                f"Rotating the seal key needs the {what}, which could not be verified against the cluster: {reason}. Nothing was changed"
+                f"Rotating the seal key needs the {what}, which could not be verified against the cluster: {reason}. "
+                "Nothing was changed"
             )
     if unnamed := leaving(run_module("raft_info", probe=False), map(vars, plan.members.values()), ()).unnamed:
         raise RaftError(
-            f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. Nothing was changed. Add "
-            "them, or remove them with the playbook shrink"
+            f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. "
+            "Nothing was changed. Add them, or remove them with the playbook shrink"
         )
     resumed = proofs["previous_seal_key_needed"]
     retired = [plan.previous_seal_key] if resumed else [plan.previous_seal_key, plan.seal_key]

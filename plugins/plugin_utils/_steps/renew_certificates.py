@@ -21,9 +21,15 @@ def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResul
 
 
 def renew(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Plan the renewal for the hosts that have a certificate. Raise RaftError if a certificate would change in another way too."""
+    """Plan the renewal for the hosts that have a certificate.
+
+    Raise RaftError if a certificate would change in another way too.
+    """
     if not _issues(plan):
-        return {"installing": [], "warnings": [f"nothing was renewed, because the certificates of {plan.name} come from elsewhere"]}
+        return {
+            "installing": [],
+            "warnings": [f"nothing was renewed, because the certificates of {plan.name} come from elsewhere"],
+        }
     pki, own = pki_options(plan), plan.paths.certificates
     installed = [
         ca_checks.HostCertificates(host, member.url, seen["ca"], seen["certificate"], own=f"{own.directory}/{host}.pem")
@@ -39,7 +45,9 @@ def renew(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResul
     due = store.due(pki)
     for file, reasons in due.items():
         if others := sorted(set(reasons) - {certificate.EXPIRES_SOON, certificate.KEY_MODE}):
-            raise RaftError(f"{file} needs more than a renewal ({', '.join(others)}). Nothing was changed. Run the playbook build")
+            raise RaftError(
+                f"{file} needs more than a renewal ({', '.join(others)}). Nothing was changed. Run the playbook build"
+            )
     ca_checks.check_newest(own.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
     return {"installing": names, "pki": pki, "certificates_due": bool(due)}
 

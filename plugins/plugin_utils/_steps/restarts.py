@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The rules for a configuration that fails only on the leader: which server tests it, and when it is rolled back. See decision 42."""
+"""The rules for a configuration that fails only on the leader: which server tests it, and when it is rolled back.
+
+See decision 42.
+"""
 
 from __future__ import annotations
 
@@ -15,26 +18,45 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 
 
 def hand_over(plan: Plan, restarting: t.Sequence[str]) -> PlanResult:
-    """Return the last server to restart, if one with the same change must lead first, and the servers to roll back if none can.
+    """Return the last server to restart, if one with the same change must lead first, and the servers to roll back if
+    none can.
 
     A change of the version or the seal cannot be undone that way, and holdfast_node reports no `change` for it.
     """
-    seen = {host: plan.hostvars[host].get("_holdfast_node_seen") or {} for host in plan.wanted if host in plan.play_hosts}
+    seen = {
+        host: plan.hostvars[host].get("_holdfast_node_seen") or {} for host in plan.wanted if host in plan.play_hosts
+    }
     changing = [host for host in restarting if seen[host].get("restart")]
     undoable = []
-    if changing and changing[-1] == restarting[-1] and all(seen[host].get("change") for host in changing) and not plan.check_mode:
+    if (
+        changing
+        and changing[-1] == restarting[-1]
+        and all(seen[host].get("change") for host in changing)
+        and not plan.check_mode
+    ):
         last = seen[changing[-1]]["change"]
-        earlier = [host for host in seen if host not in restarting and not seen[host].get("restart") and seen[host].get("change") == last]
+        earlier = [
+            host
+            for host in seen
+            if host not in restarting and not seen[host].get("restart") and seen[host].get("change") == last
+        ]
         undoable = [*earlier, *changing[:-1]]  # An interrupted run has restarted the earlier ones.
     can_lead = any(not plan.members[host].non_voter for host in undoable)
     return {"handing_over": changing[-1:] if can_lead else [], "undoable": undoable}
 
 
 def undo(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan the rollback after the failed handover in `result`. Raise RaftError if the configuration is not the cause."""
+    """Plan the rollback after the failed handover in `result`.
+
+    Raise RaftError if the configuration is not the cause.
+    """
     error, stepping_down = str(plan.result["msg"]), plan.result["stepping_down"]
     if stepping_down and plan.result["denied"] and plan.playbook != "rolling_restart":
-        return {**kept(earlier), "undoing": [], "warnings": ["the token may not use sys/step-down, so no other server has led before"]}
+        return {
+            **kept(earlier),
+            "undoing": [],
+            "warnings": ["the token may not use sys/step-down, so no other server has led before"],
+        }
     info = run_module("raft_info", probe=False)
     serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.

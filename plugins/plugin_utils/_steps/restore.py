@@ -13,25 +13,38 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice impor
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
+    ModuleResult,
+    Options,
+    PlanResult,
+    SnapshotSource,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import failure
 
 
 def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan a snapshot restore, including which token to use. This runs both before and after the restore; `earlier` is the previous plan.
+    """Plan a snapshot restore, including which token to use.
 
-    The given token may belong to another cluster, or the restored data may not contain it. In that case the root token that is stored
-    with the unseal keys is tried.
+    This runs both before and after the restore; `earlier` is the previous plan.
+
+    The given token may belong to another cluster, or the restored data may not contain it. In that case the root token
+    that is stored with the unseal keys is tried.
     """
     variables, keys = plan.variables, plan.paths.keys
-    now = run_module("raft_info", probe=False, tolerate=True)  # The CA or the token may be missing. The tasks that need them report that.
+    # The CA or the token may be missing. The tasks that need them report that.
+    now = run_module("raft_info", probe=False, tolerate=True)
     kept = False
-    if keys.apart and now.get("leader") and not now.get("token_known", True):  # Never bypass a policy that denies access.
+    # Never bypass a policy that denies access.
+    if keys.apart and now.get("leader") and not now.get("token_known", True):
         again = run_module("raft_info", probe=False, tolerate=True, token="", **_token_options(plan.api(kept=True)))
         kept = bool(again.get("members"))
         now = again if kept else now
-    knows, leader, others = bool(now.get("members")), now.get("leader") or "", variables.path("holdfast_restore_shares_file")
+    knows, leader, others = (
+        bool(now.get("members")),
+        now.get("leader") or "",
+        variables.path("holdfast_restore_shares_file"),
+    )
     api, resumed, backup = plan.api(kept), bool(others) and not knows, variables.flag("holdfast_backup", True)
     can_save = not plan.check_mode or os.path.isdir(plan.paths.snapshots)
     directories = [plan.paths.snapshots] if backup or plan.in_database else []
@@ -49,7 +62,9 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "restored_file": snapshot_given(plan) or variables.path("holdfast_result_snapshot"),
         "snapshots": plan.paths.snapshots,
         "other_shares": others,
-        "replaces_keys": bool(others) and os.path.isfile(keys.shares_file) and not same_content(others, keys.shares_file),
+        "replaces_keys": bool(others)
+        and os.path.isfile(keys.shares_file)
+        and not same_content(others, keys.shares_file),
         # An interrupted restore has already taken effect, so the cluster has the snapshot's keys and tokens.
         "resumed": resumed,
         "restore_token": token,
@@ -60,7 +75,8 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "backup": backup and can_save,
         "dump_backup_dir": plan.paths.snapshots if can_save else "",
         "dump_api": {
-            "ca_cert": api["ca_cert"] if os.path.isfile(api["ca_cert"]) else "",  # An empty database has no servers, and no CA yet.
+            # An empty database has no servers, and no CA yet.
+            "ca_cert": api["ca_cert"] if os.path.isfile(api["ca_cert"]) else "",
             "shares_file": others or api["shares_file"],
             "shares_command": [] if others else api["shares_command"],
         },
@@ -68,34 +84,48 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
 
 
 def _source(plan: Plan, run_module: RunModule, info: ModuleResult, token: Options) -> SnapshotSource:
-    """Return which stored snapshot to fetch, and on which host. A standby is preferred, because the download needs disk space.
+    """Return which stored snapshot to fetch, and on which host.
 
-    The cluster counts as rebuilt only if it provably rejects the keys that were given for the snapshot. After a restore it accepts them,
-    so a repeated run never turns to the snapshots of the empty cluster.
+    A standby is preferred, because the download needs disk space.
+
+    The cluster counts as rebuilt only if it provably rejects the keys that were given for the snapshot. After a restore
+    it accepts them, so a repeated run never turns to the snapshots of the empty cluster.
     """
     wanted, others = plan.variables.text("holdfast_restore_from"), plan.variables.path("holdfast_restore_shares_file")
     nodes = sorted((node for node in info.get("nodes", ()) if node["reachable"]), key=lambda node: node["is_leader"])
-    hosts = [host for node in nodes for host, member in plan.members.items() if member.url == node["url"] and host in plan.play_hosts]
+    hosts = [
+        host
+        for node in nodes
+        for host, member in plan.members.items()
+        if member.url == node["url"] and host in plan.play_hosts
+    ]
     rebuilt = False
     if wanted == LATEST and others:
         keys = {"shares_file": others, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
-        proofs = run_module("raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys)
+        proofs = run_module(
+            "raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys
+        )
         rebuilt = not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
     identity = next((node["cluster_id"] for node in reversed(nodes) if node["cluster_id"]), "")
     return {"snapshot": wanted, "host": [*hosts, *plan.play_hosts][0], "cluster_id": identity, "rebuilt": rebuilt}
 
 
 def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return the plan entries that follow from a snapshot restore: its backup file, and the file in which to save the replaced unseal
-    keys.
+    """Return the plan entries that follow from a snapshot restore: its backup file, and the file in which to save the
+    replaced unseal keys.
 
-    This contacts no server, because nothing may fail between the restore and the storing of the keys that are now valid.
+    This contacts no server, because nothing may fail between the restore and the storing of the keys that are now
+    valid.
     """
     result = plan.result
     backup_file = result.get("backup_file") or ""
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
     named_after_backup = backup_file and not earlier["resumed"]
-    stem = os.path.basename(backup_file) if named_after_backup else time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime())
+    stem = (
+        os.path.basename(backup_file)
+        if named_after_backup
+        else time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime())
+    )
     return {
         "backup_file": backup_file,
         "old_keys_file": f"{plan.paths.old_keys}/{stem}.keys.json",
@@ -105,7 +135,10 @@ def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleRe
 
 
 def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan the repair of the followers that the restore in `result` has left behind. Raise RaftError if the operator has to do it."""
+    """Plan the repair of the followers that the restore in `result` has left behind.
+
+    Raise RaftError if the operator has to do it.
+    """
     hosts = {member.url: host for host, member in plan.members.items()}
     reopened, emptied = ([hosts.get(url, "") for url in plan.result.get(name, ())] for name in ("restart", "rejoin"))
     reports = {host: plan.hostvars[host].get("_hf_host") or {} for host in plan.play_hosts}
@@ -114,7 +147,9 @@ def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
     if not reopened and not emptied:
         raise RaftError(failure.with_logs(plan, fault, plan.play_hosts))
     if not set(reopened + emptied) <= set(usable):
-        raise RaftError(f"{fault}. The playbook does this by itself if it can log in to those hosts, and finds their servers")
+        raise RaftError(
+            f"{fault}. The playbook does this by itself if it can log in to those hosts, and finds their servers"
+        )
     found, ids = restore(plan, run_module, earlier), node_ids(plan, "_hf_host")
     others = [url for url in found["api"]["url"] if hosts[url] not in emptied]
     return {
@@ -131,11 +166,16 @@ def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
 
 def node_ids(plan: Plan, variable: str) -> dict[str, str]:
     """Return the node ID of each host's server, from the result in `variable` or else from the inventory."""
-    return {host: (plan.hostvars[host].get(variable) or {}).get("node_id") or member.node_id for host, member in plan.members.items()}
+    return {
+        host: (plan.hostvars[host].get(variable) or {}).get("node_id") or member.node_id
+        for host, member in plan.members.items()
+    }
 
 
 def rejoin(plan: Plan, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> PlanResult:
-    """Return the entries with which steps/rejoin.yml empties `hosts`, and lets them join the server at the address `leader`."""
+    """Return the entries with which steps/rejoin.yml empties `hosts`, and lets them join the server at the address
+    `leader`.
+    """
     return {
         **plan.named(ids),
         "api": api,

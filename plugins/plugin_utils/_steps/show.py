@@ -48,8 +48,9 @@ PROVING = ("build", "grow", "rekey", "restore", "migrate")  # The playbook upgra
 def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
 
-    Hosts are inspected only after a problem, because a monitoring job may have no access to them. OpenBao and Vault are an exception,
-    since their API does not reveal a full disk. A host that has not responded would only cause another wait.
+    Hosts are inspected only after a problem, because a monitoring job may have no access to them. OpenBao and Vault are
+    an exception, since their API does not reveal a full disk. A host that has not responded would only cause another
+    wait.
     """
     patient = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
     stored = _keys_without_prompt(plan)
@@ -60,12 +61,26 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         known["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
         known["unproven_keys"] = key_summary.unproven(stored, proofs)
     if plan.seal_key and not stored.seal_key:
-        known["unproven_keys"] = [*known.get("unproven_keys", ()), f"the seal key: {plan.seal_key} is not on this controller"]
+        known["unproven_keys"] = [
+            *known.get("unproven_keys", ()),
+            f"the seal key: {plan.seal_key} is not on this controller",
+        ]
     evidence = gather(plan, info, {**plan.described(), **known})
-    unexplained = [problem for problem in summary.problems(diagnose(evidence)) if problem.rule not in ("unreachable", "snapshot_overdue")]
+    unexplained = [
+        problem
+        for problem in summary.problems(diagnose(evidence))
+        if problem.rule not in ("unreachable", "snapshot_overdue")
+    ]
     exists = summary.is_built(info, _run_facts(plan, {**plan.described(), "versions": []}, has_shell=False))
-    wanted = exists and (unexplained or evidence.product != HOLDFAST.name) and plan.variables.flag("holdfast_status_hosts", True)
-    return {**known, "inspecting": [server.name for server in evidence.servers if wanted and server.probe.port != "silent"]}
+    wanted = (
+        exists
+        and (unexplained or evidence.product != HOLDFAST.name)
+        and plan.variables.flag("holdfast_status_hosts", True)
+    )
+    return {
+        **known,
+        "inspecting": [server.name for server in evidence.servers if wanted and server.probe.port != "silent"],
+    }
 
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -79,16 +94,25 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     run = _run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
     unchecked = []
     if plan.playbook == "status":
-        unchecked = [*info["not_checked"], *unread_snapshots(evidence), *earlier.get("unproven_keys", ()), *uninspected(plan)]
+        unchecked = [
+            *info["not_checked"],
+            *unread_snapshots(evidence),
+            *earlier.get("unproven_keys", ()),
+            *uninspected(plan),
+        ]
         keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
-    run = dataclasses.replace(run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program)
+    run = dataclasses.replace(
+        run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program
+    )
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)
     if plan.playbook == "build" and not summary.is_built(info, run) and command_line.is_imported_dry_run():
         following = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
     said = summary.lines(info, run, evidence, findings) + (["next:", *following] if following else [])
     # The YAML result format folds long list items, which would break the commands. A single string is left intact.
-    as_yaml = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default") == "yaml"
+    as_yaml = (
+        constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default") == "yaml"
+    )
     advice = f". Next: {following[0]}" if following else ""
     return {
         "said": "\n".join(said) if as_yaml else said,
@@ -108,7 +132,10 @@ def unsealed(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleRe
 
 
 def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult, **options: t.Any) -> ModuleResult:
-    """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers. Raise RaftError if it never does."""
+    """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers.
+
+    Raise RaftError if it never does.
+    """
     deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
     while True:
         info = _read(plan, run_module, **options)
@@ -116,7 +143,9 @@ def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult, **options: 
         if not cause:
             return info
         if time.monotonic() > deadline:
-            raise RaftError(f"timed out waiting for {plan.name} to serve requests: {cause}. Run the playbook status for the remedy")
+            raise RaftError(
+                f"timed out waiting for {plan.name} to serve requests: {cause}. Run the playbook status for the remedy"
+            )
         time.sleep(POLL_INTERVAL_S)
 
 
@@ -183,7 +212,10 @@ def _read(plan: Plan, run_module: RunModule, **options: t.Any) -> ModuleResult:
 
 
 def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
-    """Collect the facts about this run for its summary. `has_shell` is true if the shell file exists or will be written."""
+    """Collect the facts about this run for its summary.
+
+    `has_shell` is true if the shell file exists or will be written.
+    """
     api = earlier["api"]
     outdated = [*earlier.get("waiting", ()), *earlier.get("restarting", ())]
     return summary.Run(
@@ -207,7 +239,10 @@ def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
 
 
 def _has_ui(plan: Plan) -> bool:
-    """Return whether the inventory turns the web UI on. Settings that can be evaluated only for a running host count as no."""
+    """Return whether the inventory turns the web UI on.
+
+    Settings that can be evaluated only for a running host count as no.
+    """
     try:
         return (plan.variables.value("holdfast_node_settings") or {}).get("ui") in (True, "true")
     except (AnsibleError, AttributeError):
@@ -215,7 +250,10 @@ def _has_ui(plan: Plan) -> bool:
 
 
 def _client(plan: Plan, product: Product) -> str:
-    """Return the product's command if this machine has it, or an empty string. For holdfast, bao and vault also serve."""
+    """Return the product's command if this machine has it, or an empty string.
+
+    For holdfast, bao and vault also serve.
+    """
     names = [kind.program for kind in KINDS.values()] if product == HOLDFAST else [product.program]
     return product.program if os.path.isfile(_program(plan, product)) else next(filter(shutil.which, names), "")
 
@@ -237,5 +275,8 @@ def _shell(plan: Plan, earlier: PlanResult, product: Product) -> str:
 
 def _workflow_stats(info: ModuleResult) -> ModuleResult:
     """Return the statistics that AWX passes to the later jobs of a workflow."""
-    data = {"holdfast_result_leader": info["leader"], "holdfast_result_members": [member["node_id"] for member in info["members"]]}
+    data = {
+        "holdfast_result_leader": info["leader"],
+        "holdfast_result_members": [member["node_id"] for member in info["members"]],
+    }
     return {"data": data, "per_host": False, "aggregate": True}

@@ -35,22 +35,28 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         raise RaftError(f"The membership cannot be read: {info['membership_error']}")
     found = leaving(info, map(vars, plan.members.values()), map(vars, going.values()), only=bool(plan.removed))
     if found.problem:
-        raise RaftError(f"{found.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the cluster")
+        raise RaftError(
+            f"{found.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the cluster"
+        )
     if len(found.stay) < 2 and len(info["members"]) > 2 and plan.variables.text("holdfast_confirm") != plan.name:
         raise RaftError(
-            f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(found.stay)} would be left, so that one lost "
-            f"disk would cost all data. Nothing was changed; to confirm, set holdfast_confirm={plan.name}"
+            f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(found.stay)} would be "
+            "left, so that one lost disk would cost all data. Nothing was changed; to confirm, set "
+            f"holdfast_confirm={plan.name}"
         )
     wipes = plan.variables.flag("holdfast_wipe", True)
     warnings = _not_wiped(plan, info, found, list(going) if wipes else [])
-    if found.answering and not (plan.service and wipes):  # OpenBao does not seal a removed server, but its service may be stopped next.
+    # OpenBao does not seal a removed server, but its service may be stopped next.
+    if found.answering and not (plan.service and wipes):
         warnings.append(
-            f"{', '.join(found.answering)}: no longer in the cluster, and goes on answering from its old data. Stop it, or seal it with "
-            "the module raft_seal"
+            f"{', '.join(found.answering)}: no longer in the cluster, and goes on answering from its old data. Stop "
+            "it, or seal it with the module raft_seal"
         )
     staying = [member["node_id"] for member in info["members"] if member["node_id"] not in found.leave]
     # A wanted server may be in the middle of its join.
-    rules = firewall.removal(plan, [*plan.wanted, *going], [*staying, *(member.node_id for member in plan.members.values())])
+    rules = firewall.removal(
+        plan, [*plan.wanted, *going], [*staying, *(member.node_id for member in plan.members.values())]
+    )
     return {
         "asked": asked,
         "firewall": rules,
@@ -68,25 +74,35 @@ def _still_listed(plan: Plan) -> str:
     """Return a warning if removed hosts are still in the group, or an empty string."""
     hosts = ", ".join(host for host in plan.removed if host in plan.groups[plan.group])
     otherwise = "the playbook status reports it as a problem" if plan.service else "the next build lets it join again"
-    return f"{hosts}: still in the inventory group {plan.group}. Take it out of the group, or {otherwise}." if hosts else ""
+    return (
+        f"{hosts}: still in the inventory group {plan.group}. Take it out of the group, or {otherwise}."
+        if hosts
+        else ""
+    )
 
 
 def _not_wiped(plan: Plan, info: ModuleResult, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
-    """Return a warning for each member that is removed from the cluster, but whose server this run does not stop or wipe."""
+    """Return a warning for each member that is removed from the cluster, but whose server this run does not stop or
+    wipe.
+    """
     hosts = {node_id: host for host, node_id in found.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
-    left = "its service was not stopped" if plan.service else "it was not stopped or wiped, and still has its data and any seal key"
+    left = (
+        "its service was not stopped"
+        if plan.service
+        else "it was not stopped or wiped, and still has its data and any seal key"
+    )
     warnings = []
     for node_id in found.leave:
         if node_id not in hosts:
             warnings.append(
-                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not in the inventory, so {left}. To finish, put its host "
-                "into the group holdfast_retired and run this playbook again"
+                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not in the inventory, so {left}. To "
+                "finish, put its host into the group holdfast_retired and run this playbook again"
             )
         elif hosts[node_id] not in wiped:
             warnings.append(
-                f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {left}. To finish, run this playbook again with "
-                f"holdfast_remove={hosts[node_id]} and without holdfast_wipe"
+                f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {left}. To finish, run this "
+                f"playbook again with holdfast_remove={hosts[node_id]} and without holdfast_wipe"
             )
     return warnings
 
@@ -98,7 +114,10 @@ def leaving(info: ModuleResult, wanted: Members, going: Members, only: bool = Fa
     """
     servers = [from_mapping(Server, row) for row in info["members"]]
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
-    named = [[removal.Host(*(member[name] for name in removal.Host._fields)) for member in members] for members in (wanted, going)]
+    named = [
+        [removal.Host(*(member[name] for name in removal.Host._fields)) for member in members]
+        for members in (wanted, going)
+    ]
     return removal.leaving(ClusterView(tuple(servers)), nodes, named[0], named[1], only)
 
 
@@ -107,19 +126,24 @@ def left_behind(host: str, plan: Plan) -> str:
     values: Variables = plan.hostvars[host]
     gone = f"{host} is no longer a member of the cluster {plan.name}, but it cannot be reached, so"
     if service := plan.service_of(host):
-        return f"{gone} its service {service} was not stopped. When it comes back, run there: systemctl disable --now {service}"
+        return (
+            f"{gone} its service {service} was not stopped. When it comes back, run there: systemctl disable --now "
+            f"{service}"
+        )
     again = (
-        f"When it comes back, run this playbook again with holdfast_remove={host}, or with the host in the group holdfast_retired: that "
-        "wipes it."
+        f"When it comes back, run this playbook again with holdfast_remove={host}, or with the host in the group "
+        "holdfast_retired: that wipes it."
     )
     if plan.release:
-        return f"{gone} nothing was removed from it: its data, configuration, TLS key and service are still there. {again}"
+        return (
+            f"{gone} nothing was removed from it: its data, configuration, TLS key and service are still there. {again}"
+        )
     instance = values.get("holdfast_node_instance") or "default"
     data, configuration = (
         f"{values.get(f'holdfast_node_{name}_dir') or place}/{instance}"
         for name, place in (("data", "/var/lib/holdfast"), ("config", "/etc/holdfast"))
     )
     return (
-        f"{gone} nothing was removed from it: its data ({data}), configuration and TLS key ({configuration}) and service "
-        f"({'holdfast' if instance == 'default' else f'holdfast-{instance}'}) are still there. {again}"
+        f"{gone} nothing was removed from it: its data ({data}), configuration and TLS key ({configuration}) and "
+        f"service ({'holdfast' if instance == 'default' else f'holdfast-{instance}'}) are still there. {again}"
     )

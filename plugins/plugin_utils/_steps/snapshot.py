@@ -10,14 +10,21 @@ import os
 import re
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CLOCK_TOLERANCE_S, ID_LENGTH, TIME_FORMAT
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import (
+    CLOCK_TOLERANCE_S,
+    ID_LENGTH,
+    TIME_FORMAT,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, Retention
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
 def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Choose the snapshot's file name. It includes the cluster ID, because a new cluster may reuse an old one's name and directory."""
+    """Choose the snapshot's file name.
+
+    It includes the cluster ID, because a new cluster may reuse an old one's name and directory.
+    """
     given, keep = snapshot_given(plan), plan.variables.number("holdfast_snapshot_keep", 0)
     identity = ""
     if keep or not given:
@@ -36,7 +43,9 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
 
 
 def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return a line that describes the saved snapshot (`said`, empty in check mode), and the older snapshots to delete (`surplus`)."""
+    """Return a line that describes the saved snapshot (`said`, empty in check mode), and the older snapshots to delete
+    (`surplus`).
+    """
     saved, said = plan.result, ""
     if "index" in saved:
         said = f"{earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
@@ -55,5 +64,6 @@ def _surplus(retention: Retention) -> list[str]:
     ours = re.compile(rf"{re.escape(begin)}-\d{{8}}T\d{{6}}Z\.{ending}")
     found = sorted(name for name in os.listdir(directory) if ours.fullmatch(name)) if os.path.isdir(directory) else []
     latest = f"{begin}-{time.strftime(TIME_FORMAT, time.gmtime(time.time() + CLOCK_TOLERANCE_S))}"
-    found = [name for name in found if name < latest]  # A name from the future would displace the snapshot that was just saved.
+    # A name from the future would displace the snapshot that was just saved.
+    found = [name for name in found if name < latest]
     return [f"{directory}/{name}" for name in found[:-keep]] if keep > 0 else []

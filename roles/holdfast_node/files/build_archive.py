@@ -5,13 +5,14 @@
                              [--check] [--progress]
     python3 build_archive.py --describe FILE
 
-An extra adds the dependencies of an optional feature, from its lock file in extras/. A target is the Python version, machine and libc
-that the module holdfast_node finds on a host. Every wheel is pinned by its hash in requirements.lock. The server's wheel is built from
-the collection's node/ directory, and pysyncobj's from its source distribution. `make dist` puts both wheels next to this file. They are
-used as long as they match, so that a controller needs no build tools from the index.
+An extra adds the dependencies of an optional feature, from its lock file in extras/. A target is the Python version,
+machine and libc that the module holdfast_node finds on a host. Every wheel is pinned by its hash in requirements.lock.
+The server's wheel is built from the collection's node/ directory, and pysyncobj's from its source distribution.
+`make dist` puts both wheels next to this file. They are used as long as they match, so that a controller needs no build
+tools from the index.
 
-The archive's name contains a hash of all its inputs, so an unchanged archive is found in the cache. The script prints one JSON object:
-{"path", "version", "extras", "changed"}.
+The archive's name contains a hash of all its inputs, so an unchanged archive is found in the cache. The script prints
+one JSON object: {"path", "version", "extras", "changed"}.
 """
 
 from __future__ import annotations
@@ -42,7 +43,16 @@ LOG = logging.getLogger("holdfast.archive")
 EPOCH = "1767225600"  # fixed, for reproducible wheels
 GLIBC = ((2, 5), (2, 12), (2, 17), (2, 24), (2, 26), (2, 27), (2, 28), (2, 31), (2, 34), (2, 35), (2, 38), (2, 39))
 # The pip variables that locate the index and configure access to it.
-INDEX = ("INDEX_URL", "EXTRA_INDEX_URL", "NO_INDEX", "FIND_LINKS", "CONFIG_FILE", "CACHE_DIR", "NO_CACHE_DIR", "KEYRING_PROVIDER")
+INDEX = (
+    "INDEX_URL",
+    "EXTRA_INDEX_URL",
+    "NO_INDEX",
+    "FIND_LINKS",
+    "CONFIG_FILE",
+    "CACHE_DIR",
+    "NO_CACHE_DIR",
+    "KEYRING_PROVIDER",
+)
 INDEX += ("CERT", "CLIENT_CERT", "TRUSTED_HOST", "PROXY", "DEFAULT_TIMEOUT", "TIMEOUT", "RETRIES")
 READY = "Without pip and an index: give holdfast_node_archive the archive that `make dist` makes"
 ADDED = ("install.py", "supervise.py")
@@ -53,11 +63,18 @@ class Failed(Exception):
     """An error that ends the script with a one-line message."""
 
 
-def build(targets: list[str], cache: pathlib.Path, source: pathlib.Path, check: bool, extras: Sequence[str] = ()) -> dict[str, object]:
-    """Build the archive for `targets` and `extras` unless it is cached, and describe it. With `check`, only look in the cache."""
+def build(
+    targets: list[str], cache: pathlib.Path, source: pathlib.Path, check: bool, extras: Sequence[str] = ()
+) -> dict[str, object]:
+    """Build the archive for `targets` and `extras` unless it is cached, and describe it.
+
+    With `check`, only look in the cache.
+    """
     lock = locked(extras)
     if not (source / "pyproject.toml").exists():
-        raise Failed(f"the server's source is missing in {source}: install the collection again, or set holdfast_node_archive")
+        raise Failed(
+            f"the server's source is missing in {source}: install the collection again, or set holdfast_node_archive"
+        )
     own = digest(source_files(source))
     parts = [lock.encode(), own.encode(), *[(HERE / name).read_bytes() for name in (*ADDED, "build_archive.py")]]
     key = hashlib.sha256(b"".join([*parts, " ".join(sorted(targets)).encode()])).hexdigest()[:8]
@@ -94,7 +111,10 @@ def describe(path: pathlib.Path) -> dict[str, object]:
 
 
 def locked(extras: Sequence[str]) -> str:
-    """Return the entries of requirements.lock and of the lock files of `extras`. A package that two extras need appears once."""
+    """Return the entries of requirements.lock and of the lock files of `extras`.
+
+    A package that two extras need appears once.
+    """
     known = {path.stem: path for path in (HERE / "extras").glob("*.lock")}
     unknown = sorted(set(extras) - set(known))
     if unknown:
@@ -139,7 +159,13 @@ def platform(target: str) -> list[str]:
     if found is None:
         raise Failed(f"there are no wheels for {target}; give holdfast_node_archive a tar that you made for it")
     minor, machine, glibc = found.groups()
-    options = ["--only-binary=:all:", "--implementation=cp", f"--python-version=3.{minor}", f"--abi=cp3{minor}", "--abi=abi3"]
+    options = [
+        "--only-binary=:all:",
+        "--implementation=cp",
+        f"--python-version=3.{minor}",
+        f"--abi=cp3{minor}",
+        "--abi=abi3",
+    ]
     names = ["musllinux_1_1", "musllinux_1_2"]
     if glibc:
         names = ["manylinux1", "manylinux2010", "manylinux2014"]
@@ -156,13 +182,19 @@ def pip(*arguments: str) -> None:
 
 
 def surroundings() -> dict[str, str]:
-    """Return the environment for pip. Only the user's index settings are kept; others, such as constraints, do not apply here."""
+    """Return the environment for pip.
+
+    Only the user's index settings are kept; others, such as constraints, do not apply here.
+    """
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PIP_") or name[4:] in INDEX}
     return {**kept, "PIP_CONSTRAINT": os.devnull, "SOURCE_DATE_EPOCH": EPOCH}
 
 
 def interpreter(place: str) -> str:
-    """Return an interpreter that has pip. If this one has none, as under pipx and uv, create an environment in `place`."""
+    """Return an interpreter that has pip.
+
+    If this one has none, as under pipx and uv, create an environment in `place`.
+    """
     if importlib.util.find_spec("pip") is not None:
         return sys.executable
     done = subprocess.run([sys.executable, "-m", "venv", place], capture_output=True, text=True, check=False)
@@ -177,21 +209,30 @@ def cause(said: str) -> str:
     errors = [line.removeprefix("ERROR: ") for line in lines if line.startswith("ERROR: ")]
     connection = [line.partition("connection broken by ")[2] for line in lines if "connection broken by " in line]
     build = [line for line, following in zip(lines, lines[1:]) if following == "[end of output]"]
-    return "; ".join(dict.fromkeys([*errors[:1], *connection[-1:], *build[-1:]])) or "".join(lines[-1:]) or "it said nothing"
+    return (
+        "; ".join(dict.fromkeys([*errors[:1], *connection[-1:], *build[-1:]]))
+        or "".join(lines[-1:])
+        or "it said nothing"
+    )
 
 
 def bundled_wheels(lock: str, source: pathlib.Path) -> list[pathlib.Path]:
     """Return the wheels beside this file that match the lock and the source. A checkout may still have older ones."""
     pinned = {entry.split()[0] for entry in entries(lock)}
     pysyncobj = [wheel for wheel in HERE.glob("pysyncobj-*.whl") if "==".join(wheel.name.split("-")[:2]) in pinned]
-    server = [wheel for wheel in HERE.glob(f"holdfast-{own_version(source)}-*.whl") if wheel_files(wheel) == source_files(source)]
+    server = [
+        wheel
+        for wheel in HERE.glob(f"holdfast-{own_version(source)}-*.whl")
+        if wheel_files(wheel) == source_files(source)
+    ]
     return [*server, *pysyncobj]
 
 
 def source_files(source: pathlib.Path) -> dict[str, bytes]:
     """Return the files of the server's package, by their names in its wheel."""
     found, start = {}, len(os.path.join(source, "src", ""))
-    for directory, below, names in os.walk(source / "src" / "holdfast"):  # This runs for every host, and pathlib is four times slower.
+    # This runs for every host, and pathlib is four times slower.
+    for directory, below, names in os.walk(source / "src" / "holdfast"):
         below[:] = [name for name in below if name != "__pycache__"]
         for name in names:
             with open(f"{directory}/{name}", "rb", buffering=0) as file:
@@ -203,7 +244,11 @@ def wheel_files(path: pathlib.Path) -> dict[str, bytes]:
     """Return the files of the server's package in a wheel. A damaged wheel has none."""
     try:
         with zipfile.ZipFile(path) as wheel:
-            return {name: wheel.read(name) for name in wheel.namelist() if name.startswith("holdfast/") and not name.endswith("/")}
+            return {
+                name: wheel.read(name)
+                for name in wheel.namelist()
+                if name.startswith("holdfast/") and not name.endswith("/")
+            }
     except zipfile.BadZipFile:
         return {}
 
@@ -230,7 +275,9 @@ def pack(path: pathlib.Path, wheels: pathlib.Path, about: dict[str, object]) -> 
     for file in inside:
         name, version = file.name.split("-")[:2]
         pinned.setdefault(f"{name}=={version}", []).append(hashlib.sha256(file.read_bytes()).hexdigest())
-    lock = "".join(f"{name} {' '.join('--hash=sha256:' + h for h in hashes)}\n" for name, hashes in sorted(pinned.items()))
+    lock = "".join(
+        f"{name} {' '.join('--hash=sha256:' + h for h in hashes)}\n" for name, hashes in sorted(pinned.items())
+    )
     with tarfile.open(path, "w") as tar:
         for name in ADDED:
             add(tar, name, (HERE / name).read_bytes())
@@ -265,7 +312,9 @@ def main() -> None:
         if options.describe is not None:
             found = describe(options.describe.resolve())
         else:
-            found = build(sorted(set(options.target)), options.cache.resolve(), source, options.check, sorted(set(options.extra)))
+            found = build(
+                sorted(set(options.target)), options.cache.resolve(), source, options.check, sorted(set(options.extra))
+            )
         print(json.dumps(found))
     except (Failed, OSError) as exc:
         sys.exit(f"the server's archive could not be built: {exc}")

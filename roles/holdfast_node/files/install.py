@@ -3,9 +3,9 @@
 
     python3 -I install.py PREFIX VERSION [--archive FILE] [--check]
 
-Without --archive, it installs from its own directory (an unpacked archive). It creates the environment PREFIX/VERSION-SOABI and points
-PREFIX/current to it. Running it again changes nothing. Older environments are removed, except the previous one and any that a process is
-running from. It prints one JSON object.
+Without --archive, it installs from its own directory (an unpacked archive). It creates the environment
+PREFIX/VERSION-SOABI and points PREFIX/current to it. Running it again changes nothing. Older environments are removed,
+except the previous one and any that a process is running from. It prints one JSON object.
 """
 
 from __future__ import annotations
@@ -64,7 +64,10 @@ def install(prefix: pathlib.Path, version: str, archive: pathlib.Path | None, ch
 
 
 def prune(prefix: pathlib.Path, kept: list[pathlib.Path]) -> None:
-    """Remove all complete environments except `kept` and those that a process runs from. Instances are upgraded one at a time."""
+    """Remove all complete environments except `kept` and those that a process runs from.
+
+    Instances are upgraded one at a time.
+    """
     commands = b"\0".join(filter(None, map(command_line, pathlib.Path("/proc").glob("[0-9]*/cmdline"))))
     leaving = prefix / ".removed"
     shutil.rmtree(leaving, ignore_errors=True)  # left over from an interrupted run
@@ -101,7 +104,10 @@ def fill(target: pathlib.Path, prefix: pathlib.Path, archive: pathlib.Path | Non
 
 
 def populate(target: pathlib.Path, source: pathlib.Path) -> None:
-    """Create an environment, and unpack the wheels for this machine into it. Starting pip would take longer than all of this."""
+    """Create an environment, and unpack the wheels for this machine into it.
+
+    Starting pip would take longer than all of this.
+    """
     if not (source / "requirements.lock").exists():
         raise Failed(f"{source} holds no requirements.lock: this is no archive of the node")
     wheels = [choose(line, source / "wheels") for line in (source / "requirements.lock").read_text().splitlines()]
@@ -113,7 +119,9 @@ def populate(target: pathlib.Path, source: pathlib.Path) -> None:
     # The server's account cannot write bytecode. The server is about half of the source, so it gets its own process.
     compiling = [sys.executable, "-I", "-m", "compileall", "-qq"]
     with subprocess.Popen([*compiling, str(packages / "holdfast")]):
-        subprocess.run([*compiling, *(str(path) for path in packages.iterdir() if path.name != "holdfast")], check=False)
+        subprocess.run(
+            [*compiling, *(str(path) for path in packages.iterdir() if path.name != "holdfast")], check=False
+        )
     program = target / "bin" / "holdfast"
     program.write_text(launcher(str(target / "bin" / "python")))
     program.chmod(0o755)
@@ -130,8 +138,9 @@ def choose(requirement: str, wheels: pathlib.Path) -> pathlib.Path:
     usable = [wheel for wheel in sorted(wheels.glob(f"{pinned.replace('==', '-')}-*.whl")) if fits(wheel.name, *here)]
     if not usable:
         raise Failed(
-            f"the archive has no wheel of {pinned} for Python 3.{here[0]} on {here[1]} with {f'glibc {version}' if glibc else 'musl'}: "
-            "add that platform to TARGETS of `make dist`, or set holdfast_node_archive to auto"
+            f"the archive has no wheel of {pinned} for Python 3.{here[0]} on {here[1]} with "
+            f"{f'glibc {version}' if glibc else 'musl'}: add that platform to TARGETS of `make dist`, or set "
+            "holdfast_node_archive to auto"
         )
     if f"--hash=sha256:{hashlib.sha256(usable[0].read_bytes()).hexdigest()}" not in hashes:
         raise Failed(f"{usable[0].name} in the archive is damaged: build or copy the archive again")
@@ -139,12 +148,19 @@ def choose(requirement: str, wheels: pathlib.Path) -> pathlib.Path:
 
 
 def fits(name: str, minor: int, machine: str, glibc: int | None) -> bool:
-    """Return whether the wheel `name` works with CPython 3.`minor` on `machine`, with glibc 2.`glibc` or, if that is None, with musl."""
+    """Return whether the wheel `name` works with CPython 3.`minor` on `machine`, with glibc 2.`glibc` or, if that is
+    None, with musl.
+    """
     pythons, abis, platforms = (set(tags.split(".")) for tags in name.removesuffix(".whl").split("-")[-3:])
     older = range(minor + 1) if "abi3" in abis else [minor]
     systems = ["musllinux_1_1", "musllinux_1_2"]
     if glibc is not None:
-        systems = ["manylinux1", "manylinux2010", "manylinux2014", *(f"manylinux_2_{least}" for least in range(glibc + 1))]
+        systems = [
+            "manylinux1",
+            "manylinux2010",
+            "manylinux2014",
+            *(f"manylinux_2_{least}" for least in range(glibc + 1)),
+        ]
     return bool(
         pythons & {"py3", *(f"cp3{number}" for number in older)}
         and abis & {"none", "abi3", f"cp3{minor}"}
@@ -153,10 +169,15 @@ def fits(name: str, minor: int, machine: str, glibc: int | None) -> bool:
 
 
 def launcher(python: str) -> str:
-    """Return the script bin/holdfast. The kernel accepts no long interpreter path and none with spaces, so a shell starts those."""
+    """Return the script bin/holdfast.
+
+    The kernel accepts no long interpreter path and none with spaces, so a shell starts those.
+    """
     simple = len(os.fsencode(python)) <= LONGEST_INTERPRETER and shlex.quote(python) == python
     start = f"#!{python}" if simple else f"#!/bin/sh\n'''exec' {shlex.quote(python)} \"$0\" \"$@\"\n' '''"
-    return f"{start}\nimport sys\nfrom holdfast.__main__ import main\nif __name__ == '__main__':\n    sys.exit(main())\n"
+    return (
+        f"{start}\nimport sys\nfrom holdfast.__main__ import main\nif __name__ == '__main__':\n    sys.exit(main())\n"
+    )
 
 
 def main() -> None:

@@ -1,22 +1,24 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A supervisor that keeps one process running on hosts without systemd, such as containers. It uses only the standard library.
+"""A supervisor that keeps one process running on hosts without systemd, such as containers.
 
-    python3 -I supervise.py start --run DIR --log FILE --hash HASH [--environment FILE] [--listen HOST:PORT] [--user NAME] -- COMMAND...
-    python3 -I supervise.py stop --run DIR
-    python3 -I supervise.py reload --run DIR
-    python3 -I supervise.py again --run DIR
-    python3 -I supervise.py check --run DIR [--environment FILE] [--user NAME] -- COMMAND...
+It uses only the standard library.
 
-`start` launches a background supervisor that runs COMMAND and restarts it with increasing delays if it fails. It returns when COMMAND
-sends READY=1 to NOTIFY_SOCKET, as under systemd; a response at its address could come from another process. If COMMAND exits before that,
-`start` fails with the last lines of the log. A running supervisor holds the lock on DIR/supervisor.lock, and DIR/state.json has its PID
-and that of COMMAND.
+    python3 -I supervise.py start --run DIR --log FILE --hash HASH [--environment FILE] [--listen HOST:PORT] [--user
+    NAME] -- COMMAND... python3 -I supervise.py stop --run DIR python3 -I supervise.py reload --run DIR python3 -I
+    supervise.py again --run DIR python3 -I supervise.py check --run DIR [--environment FILE] [--user NAME] --
+    COMMAND...
 
-`again` starts the last command that became ready, which is recorded in DIR/last.json. `check` runs COMMAND to completion in the same
-environment as `start`, and reports its output if it fails. Each subcommand prints one JSON object.
+`start` launches a background supervisor that runs COMMAND and restarts it with increasing delays if it fails. It
+returns when COMMAND sends READY=1 to NOTIFY_SOCKET, as under systemd; a response at its address could come from another
+process. If COMMAND exits before that, `start` fails with the last lines of the log. A running supervisor holds the lock
+on DIR/supervisor.lock, and DIR/state.json has its PID and that of COMMAND.
 
-With --user, COMMAND runs under a different account from the supervisor. That account must not own DIR or the log's directory, because the
-supervisor trusts their content.
+`again` starts the last command that became ready, which is recorded in DIR/last.json. `check` runs COMMAND to
+completion in the same environment as `start`, and reports its output if it fails. Each subcommand prints one JSON
+object.
+
+With --user, COMMAND runs under a different account from the supervisor. That account must not own DIR or the log's
+directory, because the supervisor trusts their content.
 """
 
 from __future__ import annotations
@@ -44,7 +46,8 @@ STOP_PATIENCE = 40.0
 LONGEST_PAUSE = 30.0
 STEADY = 60.0
 SHORT_PAUSE = 0.01  # between checks while somebody waits for a start or a stop
-QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
+# log lines that cannot explain a failure
+QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))
 PR_SET_PDEATHSIG = 1
 
 
@@ -63,7 +66,10 @@ class Notify:
         self._socket.bind(f"\0{name}")
 
     def ready(self, pid: int) -> bool:
-        """Return whether `pid` has reported readiness since the last call. Drains the socket, because a full one would block COMMAND."""
+        """Return whether `pid` has reported readiness since the last call.
+
+        Drains the socket, because a full one would block COMMAND.
+        """
         found = False
         credentials = struct.Struct("3i")
         while True:
@@ -119,7 +125,9 @@ def judge(options: argparse.Namespace) -> None:
     account = pwd.getpwnam(options.user).pw_uid if options.user and os.getuid() == 0 else 0
     for directory in {options.run, options.log.absolute().parent} if account else ():
         if directory.stat().st_uid == account:
-            raise Failed(f"{directory} belongs to {options.user}, who could have root run anything: chown root:root {directory}")
+            raise Failed(
+                f"{directory} belongs to {options.user}, who could have root run anything: chown root:root {directory}"
+            )
 
 
 def start(options: argparse.Namespace) -> dict[str, t.Any]:
@@ -181,9 +189,13 @@ def again(options: argparse.Namespace) -> dict[str, t.Any]:
 
 
 def check(options: argparse.Namespace) -> dict[str, t.Any]:
-    done = subprocess.run(options.command, capture_output=True, text=True, errors="replace", check=False, **surroundings(options))
+    done = subprocess.run(
+        options.command, capture_output=True, text=True, errors="replace", check=False, **surroundings(options)
+    )
     if done.returncode:
-        raise Failed(" | ".join((done.stderr.strip() or done.stdout.strip()).splitlines()[-3:]) or f"status {done.returncode}")
+        raise Failed(
+            " | ".join((done.stderr.strip() or done.stdout.strip()).splitlines()[-3:]) or f"status {done.returncode}"
+        )
     return {"changed": False}
 
 
@@ -307,7 +319,10 @@ def variables(path: pathlib.Path | None) -> dict[str, str]:
 
 
 def wait(child: subprocess.Popen[bytes], asked: list[int], notify: Notify) -> int:
-    """Wait for `child` and return its exit status. A stop request is passed on, and ends in SIGKILL if it is ignored."""
+    """Wait for `child` and return its exit status.
+
+    A stop request is passed on, and ends in SIGKILL if it is ignored.
+    """
     told = 0.0
     while True:
         status = child.poll()

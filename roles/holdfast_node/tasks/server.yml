@@ -5,25 +5,33 @@
     state: "{{ holdfast_node_state | default(omit, true) }}"
     restart: "{{ holdfast_node_restart }}"
     way_back: "{{ holdfast_node_rollback | default(holdfast_node_way_back) }}"
-    instance: "{{ _holdfast_node_local.holdfast_node_instance | default(holdfast_node_instance) | default(omit, true) }}"
+    instance: >-
+      {{ _holdfast_node_local.holdfast_node_instance | default(holdfast_node_instance) | default(omit, true) }}
     node_id: "{{ holdfast_node_id | default(inventory_hostname, true) }}"
     api_addr: >-
       {{ _holdfast_node_local.holdfast_node_api_addr | default(holdfast_node_api_addr)
          | default(ansible_host, true) | default(inventory_hostname, true) }}
     cluster_addr: "{{ holdfast_node_cluster_addr | default(omit, true) }}"
-    listen_address: "{{ _holdfast_node_local.holdfast_node_listen_address | default(holdfast_node_listen_address) | default(omit, true) }}"
+    listen_address: >-
+      {{ _holdfast_node_local.holdfast_node_listen_address | default(holdfast_node_listen_address)
+      | default(omit, true) }}
     cluster_listen_address: >-
-      {{ _holdfast_node_local.holdfast_node_cluster_listen_address | default(holdfast_node_cluster_listen_address) | default(omit, true) }}
+      {{ _holdfast_node_local.holdfast_node_cluster_listen_address | default(holdfast_node_cluster_listen_address)
+      | default(omit, true) }}
     cluster_name: "{{ holdfast_node_cluster_name | default(omit, true) }}"
     remove_only: "{{ holdfast_node_remove_only | default(omit, true) }}"
     non_voter: "{{ holdfast_node_non_voter }}"
-    archive: "{{ [holdfast_node_archive, holdfast_release | default('', true)] | reject('in', ['', 'auto']) | first | default(omit, true) }}"
+    archive: >-
+      {{ [holdfast_node_archive, holdfast_release | default('', true)] | reject('in', ['', 'auto']) | first
+      | default(omit, true) }}
     extras: "{{ holdfast_node_extras | holdfast.raft.names }}"
     archive_cache: "{{ holdfast_node_archive_cache | default(omit, true) }}"
     python: "{{ _holdfast_node_local.holdfast_node_python | default(holdfast_node_python) | default(omit, true) }}"
     prefix: "{{ _holdfast_node_local.holdfast_node_prefix | default(holdfast_node_prefix) | default(omit, true) }}"
-    config_dir: "{{ _holdfast_node_local.holdfast_node_config_dir | default(holdfast_node_config_dir) | default(omit, true) }}"
-    data_dir: "{{ _holdfast_node_local.holdfast_node_data_dir | default(holdfast_node_data_dir) | default(omit, true) }}"
+    config_dir: >-
+      {{ _holdfast_node_local.holdfast_node_config_dir | default(holdfast_node_config_dir) | default(omit, true) }}
+    data_dir: >-
+      {{ _holdfast_node_local.holdfast_node_data_dir | default(holdfast_node_data_dir) | default(omit, true) }}
     run_dir: "{{ _holdfast_node_local.holdfast_node_run_dir | default(holdfast_node_run_dir) | default(omit, true) }}"
     log_dir: "{{ _holdfast_node_local.holdfast_node_log_dir | default(holdfast_node_log_dir) | default(omit, true) }}"
     user: "{{ holdfast_node_user | default(omit, true) }}"
@@ -49,7 +57,9 @@
     seal_key_src: "{{ holdfast_node_seal_key_src | default(omit, true) }}"
     previous_seal_key_src: "{{ holdfast_node_previous_seal_key_src | default(omit, true) }}"
     audit: "{{ holdfast_node_audit }}"
-    service_manager: "{{ _holdfast_node_local.holdfast_node_service_manager | default(holdfast_node_service_manager) | default(omit, true) }}"
+    service_manager: >-
+      {{ _holdfast_node_local.holdfast_node_service_manager | default(holdfast_node_service_manager)
+      | default(omit, true) }}
     audit_log_days: "{{ omit if holdfast_node_audit_log_days in ['', none] else holdfast_node_audit_log_days }}"
     seen: "{{ _holdfast_node_seen | default(omit) }}"
   register: _holdfast_node_seen

@@ -6,15 +6,16 @@ argument_specs:
     short_description: Manage the CA and the API certificates of a cluster in one directory
     description:
       - Creates and renews a CA, a certificate for each server, and client certificates.
-      - Intended to run on the controller. The cluster port has a separate CA, which the servers manage themselves.
+      - Intended to run on the controller. The cluster port has a separate CA, which the servers
+        manage themselves.
     author:
       - The holdfast developers
     version_added: 0.1.0
     options:
       holdfast_pki_dir:
         type: path
-        description: The directory for the files. The CA certificate is C(ca.pem). Each key is stored next to its certificate,
-          such as C(ca.key).
+        description: The directory for the files. The CA certificate is C(ca.pem). Each key
+          is stored next to its certificate, such as C(ca.key).
         default: ~/.holdfast/pki
       holdfast_pki_ca_common_name:
         type: str
@@ -39,13 +40,15 @@ argument_specs:
         default: []
       holdfast_pki_new_keys:
         type: bool
-        description: Generate a new key whenever a certificate is reissued. By default, the key is reused.
+        description: Generate a new key whenever a certificate is reissued. By default, the
+          key is reused.
         default: false
       holdfast_pki_ca_rotation:
         type: str
-        description: Replaces the CA in three stages, without interrupting clients. Run each stage separately. V(begin) creates
-          the new CA. C(ca.pem) then contains both CAs; distribute it to all clients. V(switch) reissues all certificates
-          from the new CA. V(finish) removes the old CA from C(ca.pem). Run it once every client has the new CA. It fails
+        description: Replaces the CA in three stages, without interrupting clients. Run each
+          stage separately. V(begin) creates the new CA. C(ca.pem) then contains both CAs; distribute
+          it to all clients. V(switch) reissues all certificates from the new CA. V(finish)
+          removes the old CA from C(ca.pem). Run it once every client has the new CA. It fails
           unless every server presents a certificate from the new CA at its C(url).
         choices:
           - begin
@@ -53,12 +56,14 @@ argument_specs:
           - finish
       holdfast_pki_allow_ephemeral:
         type: bool
-        description: Allow creating keys and certificates on a path that is not mounted into the AWX execution environment.
-          They are lost when the job ends, including the CA's key.
+        description: Allow creating keys and certificates on a path that is not mounted into
+          the AWX execution environment. They are lost when the job ends, including the CA's
+          key.
         default: false
       holdfast_pki_api_addr:
         type: str
-        description: The API address of a host, whose name or address its certificate is for. By default C(holdfast_node_api_addr).
+        description: The API address of a host, whose name or address its certificate is for.
+          By default C(holdfast_node_api_addr).
       holdfast_pki_subject_alt_names:
         type: list
         description: Further names of a host, as C(DNS:host) and C(IP:address).

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# A cluster of Vault as other people have it: unit, account and places of its Debian package, certificates of openssl, no module of ours.
+# A cluster of Vault as other people have it: unit, account and places of its Debian package, certificates of openssl,
+# no module of ours.
 - name: Make three servers one cluster
   hosts: vault
   gather_facts: false
@@ -27,7 +28,8 @@
           printf 'subjectAltName=IP:{{ ansible_host }},IP:127.0.0.1\n' > {{ inventory_hostname }}.ext
           openssl req -newkey rsa:2048 -nodes -subj /CN={{ inventory_hostname }} \
             -keyout {{ inventory_hostname }}.key -out {{ inventory_hostname }}.csr
-          openssl x509 -req -days 30 -CA ca.pem -CAkey ca.key -set_serial {{ groups.vault.index(inventory_hostname) + 2 }} \
+          openssl x509 -req -days 30 -CA ca.pem -CAkey ca.key \
+            -set_serial {{ groups.vault.index(inventory_hostname) + 2 }} \
             -extfile {{ inventory_hostname }}.ext -in {{ inventory_hostname }}.csr -out {{ inventory_hostname }}.pem
         chdir: "{{ here }}"
 
@@ -39,7 +41,9 @@
       loop: [/etc/vault.d, /opt/vault, /opt/vault/data]
 
     - name: Have certificates
-      ansible.builtin.copy: {src: "{{ here }}/{{ item.from }}", dest: "/etc/vault.d/{{ item.to }}", owner: vault, group: vault, mode: "0600"}
+      ansible.builtin.copy:
+        {src: "{{ here }}/{{ item.from }}", dest: "/etc/vault.d/{{ item.to }}",
+         owner: vault, group: vault, mode: "0600"}
       loop:
         - {from: ca.pem, to: ca.pem}
         - {from: "{{ inventory_hostname }}.pem", to: server.pem}
@@ -133,6 +137,7 @@
       ansible.builtin.command: vault operator raft list-peers -format=json
       environment: {VAULT_TOKEN: "{{ (made.stdout | from_json).root_token }}"}
       register: peers
-      until: peers.rc == 0 and (peers.stdout | from_json).data.config.servers | selectattr('voter') | length == groups.vault | length
+      until: peers.rc == 0 and (peers.stdout | from_json).data.config.servers | selectattr('voter') | length ==
+        groups.vault | length
       retries: 60
       delay: 1

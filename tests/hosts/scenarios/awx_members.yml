@@ -31,7 +31,8 @@ steps:
   - variables: {holdfast_home: /var/lib/holdfast-controller/second}
   - job: build
     unused: true
-  - variables: {holdfast_node_archive: "{{ server_archive }}"}  # The converter is part of it, and the job has no package index.
+  # The converter is part of it, and the job has no package index.
+  - variables: {holdfast_node_archive: "{{ server_archive }}"}
   - job: migration plan
     answers: {holdfast_migrate_from: old}
     unused: true

@@ -18,7 +18,8 @@ steps:
   - variables:
       holdfast_config:
         - {path: sys/auth/userpass, data: {type: userpass}}
-        - {path: auth/userpass/users/ada, write_only: {password: "{{ lookup('ansible.builtin.password', place ~ '/ada') }}"}}
+        - {path: auth/userpass/users/ada,
+           write_only: {password: "{{ lookup('ansible.builtin.password', place ~ '/ada') }}"}}
       place: /root/passwords
   - job: configure
     fails: has generated /root/passwords/ada

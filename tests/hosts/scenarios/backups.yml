@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: snapshots arrive in S3 across a failover, a drill proves them, and the cluster comes back from S3 after all its hosts are lost
+about: snapshots arrive in S3 across a failover, a drill proves them, and the cluster comes back from S3 after all its
+  hosts are lost
 outage: .inf
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
@@ -78,7 +79,8 @@ steps:
   - play: shrink
     variables: {holdfast_remove: vault4}
     without: [vault4]
-  - shell: ls -d /etc/holdfast-snapshot /var/lib/holdfast-snapshot /etc/systemd/system/holdfast* 2>/dev/null; id holdfast-snapshot || echo gone
+  - shell: ls -d /etc/holdfast-snapshot /var/lib/holdfast-snapshot /etc/systemd/system/holdfast* 2>/dev/null; id
+      holdfast-snapshot || echo gone
     host: vault4
     prints: ^gone
   - members: [vault1, vault2, vault3]

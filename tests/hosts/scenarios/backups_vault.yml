@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: for Vault (or OpenBao), snapshots arrive in S3 across a failover, a drill proves them, and the cluster comes back from S3
+about: for Vault (or OpenBao), snapshots arrive in S3 across a failover, a drill proves them, and the cluster comes back
+  from S3
 outage: .inf
 steps:
   - release: live

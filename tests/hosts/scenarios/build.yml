@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: bare hosts become a cluster, though one of them starts 15 s late; a second run changes nothing, and the last one removes all
+about: bare hosts become a cluster, though one of them starts 15 s late; a second run changes nothing, and the last one
+  removes all
 outage: 1
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}

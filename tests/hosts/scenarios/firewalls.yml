@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: with firewalld and ufw, a closed port is named, and the rules follow the cluster from build to clean, next to an administrator's own
+about: with firewalld and ufw, a closed port is named, and the rules follow the cluster from build to clean, next to an
+  administrator's own
 outage: .inf
 steps:
   - release: live
@@ -14,7 +15,8 @@ steps:
       firewall-offline-cmd --zone=internal --add-interface=host0
       firewall-offline-cmd --zone=internal --add-port=8200/tcp
       firewall-offline-cmd --zone=work --add-source=192.0.2.13
-      firewall-offline-cmd --zone=work --add-rich-rule='rule family=ipv4 source address=192.0.2.13 port port=8201 protocol=tcp accept'
+      firewall-offline-cmd --zone=work \
+        --add-rich-rule='rule family=ipv4 source address=192.0.2.13 port port=8201 protocol=tcp accept'
       systemctl enable --now firewalld
       echo 'firewall-cmd --list-all-zones; firewall-cmd --permanent --list-all-zones' > /root/rules
       sh /root/rules > /root/before

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the life of a cluster of Vault (or OpenBao), which grows, gets a new version and new certificates, is restored and removed; then the way back
+about: the life of a cluster of Vault (or OpenBao), which grows, gets a new version and new certificates, is restored
+  and removed; then the way back
 outage: 20
 steps:
   - release: older
@@ -32,7 +33,8 @@ steps:
     variables: {holdfast_snapshot_file: newer.snap}
   - play: decommission
     variables: {holdfast_confirm: production}
-  - shell: "! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! id openbao && ! id vault"
+  - shell: >-
+      ! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! id openbao && ! id vault
     host: all
   # The way back: new servers of the older version, with what was saved before the upgrade.
   - release: older

@@ -64,7 +64,8 @@ steps:
   - play: build
   - play: build
     changed: 0
-  - shell: test $(stat -c %a /var/log/holdfast-audit/requests.log) = 600 && grep -q hmac-sha256 /var/log/holdfast-audit/requests.log
+  - shell: test $(stat -c %a /var/log/holdfast-audit/requests.log) = 600 && grep -q hmac-sha256
+      /var/log/holdfast-audit/requests.log
     host: all
   - shell: journalctl -u holdfast | grep -c hmac-sha256
     host: all

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a much used Vault with an audit device and scheduled snapshots moves to OpenBao (or another Vault), and from there to a new Vault
+about: a much used Vault with an audit device and scheduled snapshots moves to OpenBao (or another Vault), and from
+  there to a new Vault
 outage: .inf
 steps:
   - release: vault
   - hosts: {vault1: bookworm}
   - schedule: 3600
     keep: 0
-  - variables: {holdfast_audit: [{type: file, options: {file_path: /var/log/secrets-audit/requests.log}, declare: false}]}
+  - variables:
+      {holdfast_audit: [{type: file, options: {file_path: /var/log/secrets-audit/requests.log}, declare: false}]}
   - play: build
   - use: vault1
 
@@ -17,7 +19,8 @@ steps:
   - play: build
     unused: true
   - play: migrate
-    variables: {holdfast_migrate_from: old, holdfast_confirm: production, holdfast_leave_behind: ["database/config/pg:verify_connection"]}
+    variables: {holdfast_migrate_from: old, holdfast_confirm: production,
+                holdfast_leave_behind: ["database/config/pg:verify_connection"]}
     prints: equal in a copy that .* has opened in a sandbox.* has taken over
   - play: build
   - play: drill
@@ -36,7 +39,8 @@ steps:
       holdfast_migrate_from: old
       holdfast_confirm: second
       holdfast_leave_behind: [ssh/]
-      holdfast_node_archive: "{{ server_archive }}"  # The converter is part of it, and this controller has no package index.
+      # The converter is part of it, and this controller has no package index.
+      holdfast_node_archive: "{{ server_archive }}"
     prints: equal in a copy that Vault has opened in a sandbox.* has taken over
   - play: build
   - play: drill

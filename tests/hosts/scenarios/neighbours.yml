@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a host on which another program has the port or the unit is left as it is, and a new server that does not start is not tried again
+about: a host on which another program has the port or the unit is left as it is, and a new server that does not start
+  is not tried again
 outage: 1
 steps:
   - hosts: {vault1: bookworm}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: bare hosts become a cluster of Vault (or OpenBao) from its release file; it is restarted, rebooted, made smaller and removed
+about: bare hosts become a cluster of Vault (or OpenBao) from its release file; it is restarted, rebooted, made smaller
+  and removed
 outage: 20
 steps:
   - release: live
@@ -28,10 +29,12 @@ steps:
   - play: shrink
     variables: {holdfast_remove: vault3}
     without: [vault3]
-  - shell: "! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! id openbao && ! id vault"
+  - shell: >-
+      ! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! id openbao && ! id vault
     host: vault3
   - members: [vault1, vault2]
   - play: clean
     variables: {holdfast_clean: production, holdfast_release: ""}
-  - shell: "! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! id openbao && ! id vault"
+  - shell: >-
+      ! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! id openbao && ! id vault
     host: all

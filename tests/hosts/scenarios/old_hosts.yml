@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: on Debian 11 with firewalld, Vault (or OpenBao) is installed, stores a snapshot, passes the drill and recovers its quorum
+about: on Debian 11 with firewalld, Vault (or OpenBao) is installed, stores a snapshot, passes the drill and recovers
+  its quorum
 outage: .inf
 steps:
   - mirror: live

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: certificates of a company's own CA, with an intermediate one, are renewed, and then the CA is replaced, without a restart
+about: certificates of a company's own CA, with an intermediate one, are renewed, and then the CA is replaced, without a
+  restart
 outage: 1
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
@@ -12,7 +13,8 @@ steps:
       key() { openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1"; }
       issue() {  # NAME ISSUER EXTENSIONS
         printf "$3" > extensions
-        openssl req -new -key "$1.key" -subj "/CN=$1" | openssl x509 -req -days 90 -CA "$2.pem" -CAkey "$2.key" -extfile extensions -out "$1.pem"
+        openssl req -new -key "$1.key" -subj "/CN=$1" |
+          openssl x509 -req -days 90 -CA "$2.pem" -CAkey "$2.key" -extfile extensions -out "$1.pem"
       }
       if [ ! -e "$1.pem" ]; then
         key "$1.key" && key "$1-servers.key"
@@ -28,7 +30,8 @@ steps:
       cat > shown.sh <<'END'
       set -eu
       for number in 1 2 3; do
-        shown=$(openssl s_client -connect "192.0.2.1$number:8200" < /dev/null 2> /dev/null | openssl x509 -noout -serial)
+        shown=$(openssl s_client -connect "192.0.2.1$number:8200" < /dev/null 2> /dev/null |
+          openssl x509 -noout -serial)
         test "$shown" = "$(openssl x509 -noout -serial -in "tls/vault$number.pem")"
       done
       END

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a cluster that the previous release built is upgraded, rolled back with that release, upgraded for good, and restored from an old snapshot
+about: a cluster that the previous release built is upgraded, rolled back with that release, upgraded for good, and
+  restored from an old snapshot
 outage: 1
 steps:
   - release: previous

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: two of three hosts are destroyed under load, one is replaced by a bare machine, and the third recovers the cluster
+about: two of three hosts are destroyed under load, one is replaced by a bare machine, and the third recovers the
+  cluster
 outage: .inf
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}

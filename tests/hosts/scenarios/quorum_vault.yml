@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: for Vault (or OpenBao), two of three hosts are destroyed under load, one is replaced by a bare machine, and the third recovers the cluster
+about: for Vault (or OpenBao), two of three hosts are destroyed under load, one is replaced by a bare machine, and the
+  third recovers the cluster
 outage: .inf
 steps:
   - release: live

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the schedule keeps storing snapshots that a drill restores, across shrink, grow, a new CA, a rekey and a seal migration
+about: the schedule keeps storing snapshots that a drill restores, across shrink, grow, a new CA, a rekey and a seal
+  migration
 outage: .inf
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}

@@ -5,7 +5,8 @@ ci: true
 outage: 1
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
-  # A second address for each host, 192.0.2.111 beside 192.0.2.11; certificates must name a new address before it is used.
+  # A second address for each host, 192.0.2.111 beside 192.0.2.11; certificates must name a new address before it is
+  # used.
   - variables:
       holdfast_pki_subject_alt_names: ["IP:{{ ansible_host }}", "IP:{{ ansible_host | replace('.2.1', '.2.11') }}"]
   - play: build

@@ -13,7 +13,9 @@ steps:
   - play: shrink
   - shell: |
       set -e
-      for path in /var/lib/holdfast /opt/holdfast /etc/holdfast /etc/needrestart/conf.d/holdfast.conf; do test ! -e $path; done
+      for path in /var/lib/holdfast /opt/holdfast /etc/holdfast /etc/needrestart/conf.d/holdfast.conf; do
+        test ! -e $path
+      done
       test ! -L /usr/local/bin/holdfast
       ! id holdfast && ! systemctl is-enabled holdfast
     host: vault1

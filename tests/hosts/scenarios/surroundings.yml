@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the data have a disk of their own, a link leads to the configuration, paths are hidden from the server, and its Python changes with a reboot
+about: the data have a disk of their own, a link leads to the configuration, paths are hidden from the server, and its
+  Python changes with a reboot
 outage: 1
 steps:
   - hosts: {vault1: bookworm}

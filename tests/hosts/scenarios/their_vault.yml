@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a cluster of Vault that others have installed is restarted, rebooted, sealed, saved and made smaller, and keeps all its files
+about: a cluster of Vault that others have installed is restarted, rebooted, sealed, saved and made smaller, and keeps
+  all its files
 service: vault
 outage: 20
 steps:
@@ -64,7 +65,8 @@ steps:
       test "$(systemctl is-enabled vault)" = disabled
       test "$(systemctl is-active vault)" = inactive
       test -s /opt/vault/data/vault.db
-      test "$(sh /root/theirs | diff /root/before - | grep '^[<>].*vault')" = "$(grep wants/vault.service /root/before | sed 's/^/< /')"
+      test "$(sh /root/theirs | diff /root/before - | grep '^[<>].*vault')" \
+        = "$(grep wants/vault.service /root/before | sed 's/^/< /')"
     host: vault3
   - members: [vault1, vault2]
   - play: status

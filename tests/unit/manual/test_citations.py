@@ -21,10 +21,16 @@ def test_every_cited_page_and_part_exists() -> None:
     missing = []
     for path in sources():
         for page, parts in CITED.findall(path.read_text(encoding="utf-8")):
-            places = [place / page for place in (ROOT / "docs", ROOT / "docs" / "decisions", ROOT, path.parent) if (place / page).is_file()]
+            places = [
+                place / page
+                for place in (ROOT / "docs", ROOT / "docs" / "decisions", ROOT, path.parent)
+                if (place / page).is_file()
+            ]
             if not places:
                 missing.append(f"{path.relative_to(ROOT)}: {page}")
                 continue
             text = " ".join(places[0].read_text(encoding="utf-8").lower().split())
-            missing += [f"{path.relative_to(ROOT)}: {page}: {part}" for part in parts.split(", ") if part.lower() not in text]
+            missing += [
+                f"{path.relative_to(ROOT)}: {page}: {part}" for part in parts.split(", ") if part.lower() not in text
+            ]
     assert not missing

@@ -13,7 +13,14 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import known, used_by, variable_errors
 
-PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md"), *(ROOT / "roles").glob("*/README.md"), ROOT / "awx" / "README.md"])
+PAGES = sorted(
+    [
+        ROOT / "README.md",
+        *(ROOT / "docs").glob("*.md"),
+        *(ROOT / "roles").glob("*/README.md"),
+        ROOT / "awx" / "README.md",
+    ]
+)
 
 
 def commands(page: pathlib.Path) -> t.Iterator[list[str]]:
@@ -33,7 +40,9 @@ def test_documented_commands_use_existing_playbooks_and_valid_variables(page: pa
             assert any((directory / word).exists() for word in command if word.endswith(".yml")), command
             continue
         assert (ROOT / "playbooks" / f"{playbook.removeprefix('holdfast.raft.')}.yml").exists(), command
-        given = dict(word.split("=", 1) for option, word in zip(command, command[1:]) if option == "-e" and word[0] != "@")
+        given = dict(
+            word.split("=", 1) for option, word in zip(command, command[1:]) if option == "-e" and word[0] != "@"
+        )
         assert set(given) <= known(), command
         assert variable_errors(given) == [], command
 

@@ -14,7 +14,11 @@ from framework import ROOT
 @pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs"])
 def test_generated_files_are_up_to_date(tool: str) -> None:
     done = subprocess.run(
-        [sys.executable, "-m", f"tools.generate.{tool}", "--check"], cwd=ROOT, capture_output=True, text=True, check=False
+        [sys.executable, "-m", f"tools.generate.{tool}", "--check"],
+        cwd=ROOT,
+        capture_output=True,
+        text=True,
+        check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
 

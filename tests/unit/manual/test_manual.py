@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check that the manual's links work, that its index lists every page and module, and that quoted error messages exist."""
+"""Check that the manual's links work, that its index lists every page and module, and that quoted error messages
+exist.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,9 @@ import textwrap
 import pytest
 from framework import ROOT
 
-PAGES = sorted(path for pattern in ("*.md", "docs/**/*.md", "roles/*/README.md", "awx/*.md") for path in ROOT.glob(pattern))
+PAGES = sorted(
+    path for pattern in ("*.md", "docs/**/*.md", "roles/*/README.md", "awx/*.md") for path in ROOT.glob(pattern)
+)
 
 
 def prose(page: pathlib.Path) -> str:
@@ -27,23 +31,35 @@ def links(page: pathlib.Path) -> list[tuple[pathlib.Path, str]]:
 
 def anchors(page: pathlib.Path) -> set[str]:
     """Return the anchors that GitHub derives from a page's headings."""
-    return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in re.findall(r"(?m)^#+ (.*)", prose(page))}
+    return {
+        re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in re.findall(r"(?m)^#+ (.*)", prose(page))
+    }
 
 
 def string_literals(path: pathlib.Path) -> list[str]:
     """Return the string literals of a Python file, except for its docstrings."""
     nodes = list(ast.walk(ast.parse(path.read_text(encoding="utf-8"))))
     docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
-    return [node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str) and node not in docstrings]
+    return [
+        node.value
+        for node in nodes
+        if isinstance(node, ast.Constant) and isinstance(node.value, str) and node not in docstrings
+    ]
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_links_point_to_existing_files_and_headings(page: pathlib.Path) -> None:
-    dead = [f"{target}#{anchor}" for target, anchor in links(page) if not target.is_file() or (anchor and anchor not in anchors(target))]
+    dead = [
+        f"{target}#{anchor}"
+        for target, anchor in links(page)
+        if not target.is_file() or (anchor and anchor not in anchors(target))
+    ]
     assert dead == []
 
 
-@pytest.mark.parametrize(("index", "pattern"), [("docs/README.md", "docs/*.md"), ("docs/decisions/README.md", "docs/decisions/0*.md")])
+@pytest.mark.parametrize(
+    ("index", "pattern"), [("docs/README.md", "docs/*.md"), ("docs/decisions/README.md", "docs/decisions/0*.md")]
+)
 def test_index_lists_every_page(index: str, pattern: str) -> None:
     assert set(ROOT.glob(pattern)) - {target for target, _anchor in links(ROOT / index)} <= {ROOT / index}
 

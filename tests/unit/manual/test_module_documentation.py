@@ -23,7 +23,9 @@ PREFIX = "holdfast.raft."
 def documented() -> dict[str, t.Any]:
     program = pathlib.Path(sys.executable).parent / "ansible-doc"
     command = [str(program), "-t", "module", "--json", *(PREFIX + name for name in MODULES)]
-    found: dict[str, t.Any] = json.loads(subprocess.run(command, env=dict(os.environ), capture_output=True, check=True).stdout)
+    found: dict[str, t.Any] = json.loads(
+        subprocess.run(command, env=dict(os.environ), capture_output=True, check=True).stdout
+    )
     return found
 
 
@@ -47,7 +49,9 @@ def test_a_module_is_documented(name: str) -> None:
     for example in examples:
         assert set(example) <= names, "an example has an option that does not exist"
         missing = {
-            option for option, about in options.items() if about.get("required") and not {option, *about.get("aliases", [])} & set(example)
+            option
+            for option, about in options.items()
+            if about.get("required") and not {option, *about.get("aliases", [])} & set(example)
         }
         assert not missing, f"an example lacks {missing}"
 

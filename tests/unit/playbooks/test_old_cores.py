@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Checks for templates that behave differently before ansible-core 2.19.
 
-In those versions, a template's result is a string. A number stays a string, and a string that looks like a dictionary becomes one.
+In those versions, a template's result is a string. A number stays a string, and a string that looks like a dictionary
+becomes one.
 """
 
 from __future__ import annotations

@@ -49,7 +49,9 @@ def task(playbook, name):
 
 def holds(conditions, variables):
     given = {"inventory_hostname": "n1", "ansible_check_mode": False, **variables}
-    return all(JINJA.compile_expression(str(condition), undefined_to_none=False)(given) for condition in listed(conditions))
+    return all(
+        JINJA.compile_expression(str(condition), undefined_to_none=False)(given) for condition in listed(conditions)
+    )
 
 
 def fails(found, variables):
@@ -65,7 +67,10 @@ def planned(**plan):
 
 
 def test_no_task_that_can_be_skipped_replaces_the_plan():
-    """Ansible registers a skipped result too. Later plays would then find no hosts in the plan, and the run would succeed without them."""
+    """Ansible registers a skipped result too.
+
+    Later plays would then find no hosts in the plan, and the run would succeed without them.
+    """
     files = [path.relative_to(ROOT / "playbooks").with_suffix("") for path in (ROOT / "playbooks").rglob("*.yml")]
     every = [one for file in files if "vars" not in file.parts for one in tasks(str(file))]
     assert [one["name"] for one in every if one.get("register") == "holdfast_plan" and one["when"]] == []
@@ -90,7 +95,10 @@ def test_the_old_seal_key_is_kept_until_the_new_one_is_proven(status):
     assert holds(until, {"_hf_new_key": {"seal_key": {"status": status}}}) is (status == "proven")
 
 
-KEPT, REMOVED = {"_holdfast_node_seen": {"kept": "it belongs to another cluster"}}, {"_holdfast_node_seen": {"kept": ""}}
+KEPT, REMOVED = (
+    {"_holdfast_node_seen": {"kept": "it belongs to another cluster"}},
+    {"_holdfast_node_seen": {"kept": ""}},
+)
 ROTATION = "steps/rotate_seal_key"
 GROUP = {**planned(group="holdfast"), "groups": {"holdfast": ["n1"]}}
 LEAVING = {**planned(service="", removed=["n1"]), "_hf_reached": {}}
@@ -102,17 +110,37 @@ LEAVING = {**planned(service="", removed=["n1"]), "_hf_reached": {}}
         ("migrate", "Refuse the move", {"_hf_reasons": []}, {"_hf_reasons": ["it differs"]}),
         ("migrate", "Fail if the run had to go back", planned(), planned(fault="it differs")),
         ("restore", "Fail, unless", {"_hf_restored": {}}, {"_hf_restored": {"msg": "timed out"}}),
-        ("restore", "Fail, unless", {"_hf_restored": {"msg": "timed out", "opened": True}}, {"_hf_restored": {"msg": "timed out"}}),
+        (
+            "restore",
+            "Fail, unless",
+            {"_hf_restored": {"msg": "timed out", "opened": True}},
+            {"_hf_restored": {"msg": "timed out"}},
+        ),
         ("tasks/restore/report", "Fail if no token", planned(lost_token=False), planned(lost_token=True)),
         ("status", "Fail when", {"_hf_shown": {"fault": ""}}, {"_hf_shown": {"fault": "n3 is sealed"}}),
         (ROTATION, "Keep the old key", {"_hf_new_key": {"failed": False}}, {"_hf_new_key": {"failed": True}}),
-        ("tasks/show", "Fail when the stored keys", {"_hf_shown": {"key_fault": ""}}, {"_hf_shown": {"key_fault": "wrong"}}),
+        (
+            "tasks/show",
+            "Fail when the stored keys",
+            {"_hf_shown": {"key_fault": ""}},
+            {"_hf_shown": {"key_fault": "wrong"}},
+        ),
         ("rekey", "Fail if the stored keys", {"_hf_proven": {"key_fault": ""}}, {"_hf_proven": {"key_fault": "wrong"}}),
-        ("decommission", "Stop if the stored keys", {"_hf_tried": {}}, {"_hf_tried": {"failed": False, "msg": "wrong keys"}}),
+        (
+            "decommission",
+            "Stop if the stored keys",
+            {"_hf_tried": {}},
+            {"_hf_tried": {"failed": False, "msg": "wrong keys"}},
+        ),
         ("clean", "Stop if a server", {**GROUP, **REMOVED}, {**GROUP, **KEPT}),
         ("clean", "Stop if a server", {**GROUP, **KEPT, "inventory_hostname": "retired"}, {**GROUP, **KEPT}),
         ("shrink", "Fail if a removed server", {**LEAVING, **REMOVED}, {**LEAVING, **KEPT}),
-        ("shrink", "Fail if a removed server", {**LEAVING, **KEPT, "inventory_hostname": "retired"}, {**LEAVING, **KEPT}),
+        (
+            "shrink",
+            "Fail if a removed server",
+            {**LEAVING, **KEPT, "inventory_hostname": "retired"},
+            {**LEAVING, **KEPT},
+        ),
     ],
 )
 def test_a_fault_fails_the_run(playbook, name, good, bad):
@@ -120,7 +148,11 @@ def test_a_fault_fails_the_run(playbook, name, good, bad):
 
 
 RECOVERY = planned(
-    stopping=["best", "other", "lost"], recovering=["best"], emptied=["other", "lost"], starting=["best", "other", "joined"], ours=["best"]
+    stopping=["best", "other", "lost"],
+    recovering=["best"],
+    emptied=["other", "lost"],
+    starting=["best", "other", "joined"],
+    ours=["best"],
 )
 
 
@@ -173,7 +205,12 @@ OTHER_KEYS = planned(other_shares="/old.json")
         ("clean", "Remove the keys", {"_hf_rest": REST}, {"_hf_rest": {**REST, "kept": "of another cluster"}}),
         ("clean", "Remove the certificates", {"_hf_rest": REST}, {"_hf_rest": {**REST, "kept": "of another cluster"}}),
         ("decommission", "Save a last snapshot", {}, {"holdfast_backup": "false"}),
-        ("decommission", "Try the keys", planned(in_database=False, leave_sealed=False), planned(in_database=False, leave_sealed=True)),
+        (
+            "decommission",
+            "Try the keys",
+            planned(in_database=False, leave_sealed=False),
+            planned(in_database=False, leave_sealed=True),
+        ),
         ("decommission", "Save the keys", {}, CHECK),
         ("restore", "Replace the stored keys", OTHER_KEYS, planned(other_shares="")),
         ("restore", "Replace the stored keys", OTHER_KEYS, {**OTHER_KEYS, **CHECK}),
@@ -186,8 +223,18 @@ OTHER_KEYS = planned(other_shares="/old.json")
         ("rekey", "Refuse a rekey", planned(rotating=["n1"]), planned(rotating=[])),
         ("shrink", "Remove the node", LEAVING, {**LEAVING, **planned(service="bao")}),
         ("shrink", "Remove the node", LEAVING, {**LEAVING, "_hf_reached": {"unreachable": True}}),
-        ("snapshot", "Save the snapshot", planned(in_database=False, can_save=True), planned(in_database=True, can_save=True)),
-        ("snapshot", "Save both tables", planned(in_database=True, can_save=True), planned(in_database=False, can_save=True)),
+        (
+            "snapshot",
+            "Save the snapshot",
+            planned(in_database=False, can_save=True),
+            planned(in_database=True, can_save=True),
+        ),
+        (
+            "snapshot",
+            "Save both tables",
+            planned(in_database=True, can_save=True),
+            planned(in_database=False, can_save=True),
+        ),
     ],
 )
 def test_a_task_runs_only_when_it_is_due(playbook, name, runs, skips):
@@ -200,7 +247,13 @@ def test_a_task_runs_only_when_it_is_due(playbook, name, runs, skips):
         ("tasks/configure", "Apply", "allow_unmount", {"holdfast_confirm": "prod"}, {"holdfast_confirm": "test"}),
         ("tasks/configure", "Apply", "allow_unmount", {"holdfast_confirm": "prod"}, {}),
         ("recover_quorum", "Make the survivor", "ignore_quorum", {"holdfast_recover_despite_quorum": "true"}, {}),
-        ("tasks/restore/fetch", "Fetch", "rebuilt", planned(source={"rebuilt": True}), planned(source={"rebuilt": False})),
+        (
+            "tasks/restore/fetch",
+            "Fetch",
+            "rebuilt",
+            planned(source={"rebuilt": True}),
+            planned(source={"rebuilt": False}),
+        ),
         ("restore", "Restore", "force", planned(forced=True), planned(forced=False)),
         ("restore", "Restore", "backup", planned(backup=True), planned(backup=False)),
         ("restore", "Restore", "take_over", {"_hf_take_over": True}, {"_hf_take_over": False}),
@@ -219,21 +272,32 @@ def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option,
     [
         (
             "recover_quorum",
-            "Plan and check; Stop and disable; Choose the survivor; Copy the survivor; Move the data; Make the survivor; "
-            "Compare the membership; Join the other; Check that every; Save a snapshot; Record that",
+            "Plan and check; Stop and disable; Choose the survivor; Copy the survivor; Move the data; Make the "
+            "survivor; Compare the membership; Join the other; Check that every; Save a snapshot; Record that",
         ),
         (
             "migrate",
-            "Plan and check; Refuse the move; Start the servers; Create the canaries; Stop the old; Convert and restore; Restart servers; "
-            "Unseal the new; Replace the stored; Compare the two; Choose the new servers; Join the servers; Stop the new; "
-            "Release the old; Start the old; Remove the canaries; Fail if the run",
+            "Plan and check; Refuse the move; Start the servers; Create the canaries; Stop the old; Convert and "
+            "restore; Restart servers; Unseal the new; Replace the stored; Compare the two; Choose the new servers; "
+            "Join the servers; Stop the new; Release the old; Start the old; Remove the canaries; Fail if the run",
         ),
         ("restore", "Restore both; Replace the stored keys; Plan the repair; Repair the followers; Report the result"),
-        ("clean", "Find out which; Remove the tables; Remove the node; Stop if a server; Check that no; Copy the keys; Remove the keys"),
+        (
+            "clean",
+            "Find out which; Remove the tables; Remove the node; Stop if a server; Check that no; Copy the keys; "
+            "Remove the keys",
+        ),
         ("decommission", "Save a last; Try the keys; Stop if the stored; Save the keys; Remove everything"),
-        ("tasks/restore/replace_keys", "Save the key file; Save the command's; Keep the keys that are valid from now on, in"),
+        (
+            "tasks/restore/replace_keys",
+            "Save the key file; Save the command's; Keep the keys that are valid from now on, in",
+        ),
         ("rekey", "Refuse a rekey; Replace the seal key; Run the rekey; Prove the new keys; Fail if"),
-        (ROTATION, "Save the old key; Keep the current key; Write the new key; Wait until; Keep the old key; Remove the old key"),
+        (
+            ROTATION,
+            "Save the old key; Keep the current key; Write the new key; Wait until; Keep the old key; Remove the old "
+            "key",
+        ),
         ("shrink", "Determine the members; Remove, one safe step; Remove the node"),
         ("snapshot", "Save the snapshot; Save both tables; Read the outcome; Remove the snapshots"),
     ],

@@ -12,12 +12,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml")) + sorted((ROOT / "playbooks" / "steps").glob("*.yml"))
 HOSTS = re.compile(
-    r"\{\{ lookup\('holdfast\.raft\.cluster_hosts', holdfast_group \| default\('', true\)(, planned='\w+'(, lock=true)?)?\) \}\}"
+    r"\{\{ lookup\('holdfast\.raft\.cluster_hosts', holdfast_group \| default\('', true\)(, planned='\w+'(, "
+    r"lock=true)?)?\) \}\}"
 )
 
 
 def test_host_patterns_use_no_inventory_variables() -> None:
-    """Patterns are evaluated without a host, so a setting such as holdfast_restart=false in the inventory would be ignored."""
+    """Patterns are evaluated without a host, so a setting such as holdfast_restart=false in the inventory would be
+    ignored.
+    """
     for path in PLAYBOOKS:
         for play in yaml.safe_load(path.read_text()):
             assert "hosts" not in play or HOSTS.fullmatch(play["hosts"]), f"{path.name}: {play['name']}"
@@ -29,7 +32,9 @@ def test_controller_tasks_never_become_another_user() -> None:
     found = [
         (path.name, after)
         for path in files
-        for after in re.findall(r"(?m)^ +ansible_python_interpreter: .*ansible_playbook_python.*\n(.*)$", path.read_text())
+        for after in re.findall(
+            r"(?m)^ +ansible_python_interpreter: .*ansible_playbook_python.*\n(.*)$", path.read_text()
+        )
     ]
     assert found
     assert [name for name, after in found if "ansible_become: false" not in after] == []

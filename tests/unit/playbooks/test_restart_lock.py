@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the restart lock, playbooks/tasks/files/turn.sh. It runs on the leader's host and serialises restarts across controllers."""
+"""Tests of the restart lock, playbooks/tasks/files/turn.sh.
+
+It runs on the leader's host and serialises restarts across controllers.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,17 @@ LONG = 1000
 
 
 def start(place: pathlib.Path, holder: str, patience: int = 0) -> subprocess.Popen[str]:
-    command = ["sh", "-c", TEXT, "turn.sh", str(place), holder, f"{holder} restarts n1, since 07:00:00 UTC", str(LONG), str(patience)]
+    command = [
+        "sh",
+        "-c",
+        TEXT,
+        "turn.sh",
+        str(place),
+        holder,
+        f"{holder} restarts n1, since 07:00:00 UTC",
+        str(LONG),
+        str(patience),
+    ]
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
@@ -40,7 +53,9 @@ def test_only_one_concurrent_run_gets_the_lock(place: pathlib.Path) -> None:
     assert take(place, f"job {winner}") == (0, ""), "for its next server"
 
 
-@pytest.mark.parametrize("content", ["1 other\nother restarts n1\n", f"{10**11} other\nbefore the clock was set\n", "", "$(exit 3) x", "1"])
+@pytest.mark.parametrize(
+    "content", ["1 other\nother restarts n1\n", f"{10**11} other\nbefore the clock was set\n", "", "$(exit 3) x", "1"]
+)
 def test_an_expired_lock_does_not_block(place: pathlib.Path, content: str) -> None:
     """A killed run never releases its lock."""
     place.write_text(content)

@@ -22,9 +22,21 @@ URL = {f"n{number}": f"https://10.0.0.{number}:8200" for number in (1, 2, 3, 4)}
 Changes = t.Dict[str, t.Any]
 
 # States of one server. The keys `node`, `probe`, `member`, `expected` and `report` change the fields of that record.
-DOWN = {"initialized": False, "sealed": True, "is_leader": False, "cluster_id": "", "version": "", "product": "", "clock_offset": None}
+DOWN = {
+    "initialized": False,
+    "sealed": True,
+    "is_leader": False,
+    "cluster_id": "",
+    "version": "",
+    "product": "",
+    "clock_offset": None,
+}
 DEAD = {"healthy": False, "api_address": ""}
-STOPPED = {"node": {**DOWN, "error": "refused"}, "probe": {"port": "refused", "certificate_expiry": None}, "member": DEAD}
+STOPPED = {
+    "node": {**DOWN, "error": "refused"},
+    "probe": {"port": "refused", "certificate_expiry": None},
+    "member": DEAD,
+}
 LOST = {"node": {**DOWN, "error": "timed out"}, "probe": {"port": "silent", "certificate_expiry": None}, "member": DEAD}
 SEALED = {"node": {"sealed": True, "is_leader": False, "cluster_id": ""}}
 EMPTY = {"node": {"sealed": True, "initialized": False, "is_leader": False, "cluster_id": ""}, "member": DEAD}
@@ -41,21 +53,38 @@ def evidence(
     inventory: bool = True,
     **changed: Changes,
 ) -> Evidence:
-    """Return the evidence about the members n1, n2 and n3, of which n1 leads. `member: None` takes a server out of the membership."""
+    """Return the evidence about the members n1, n2 and n3, of which n1 leads.
+
+    `member: None` takes a server out of the membership.
+    """
     nodes, expected, members, probes = [], [], [], {}
     for name in sorted({"n1", "n2", "n3", *hosts}):
         url, change = URL[name], changed.get(name, {})
         address = url.removeprefix("https://").replace("8200", "8201")
         if name != "n4" and change.get("member", {}) is not None:
-            member = Server(name, address, voter=True, leader=name == "n1", healthy=True, permanent_non_voter=False, api_address=url)
+            member = Server(
+                name, address, voter=True, leader=name == "n1", healthy=True, permanent_non_voter=False, api_address=url
+            )
             members.append(dataclasses.replace(member, **change.get("member", {})))
         if name not in hosts:
             continue
-        node = Node(url, initialized=True, sealed=False, seal_type="shamir", version="2.0", product=product, cluster_id="ours")
-        nodes.append(dataclasses.replace(node, **{"is_leader": name == "n1", "clock_offset": 0, **change.get("node", {})}))
+        node = Node(
+            url, initialized=True, sealed=False, seal_type="shamir", version="2.0", product=product, cluster_id="ours"
+        )
+        nodes.append(
+            dataclasses.replace(node, **{"is_leader": name == "n1", "clock_offset": 0, **change.get("node", {})})
+        )
         probes[url] = Probe(**{"certificate_expiry": NOW + 60 * DAY, **change.get("probe", {})})
-        known = {"host": name, "node_id": name, "cluster_addr": f"https://{address}", "service": service} if inventory else {}
-        expected.append(Expected(url, report=HostReport(**change.get("report", {})), **{**known, **change.get("expected", {})}))
+        known = (
+            {"host": name, "node_id": name, "cluster_addr": f"https://{address}", "service": service}
+            if inventory
+            else {}
+        )
+        expected.append(
+            Expected(url, report=HostReport(**change.get("report", {})), **{**known, **change.get("expected", {})})
+        )
     found = {"cluster_id": "ours", "leader": URL["n1"], "view": ClusterView(tuple(members)), **(observed or {})}
     found["probes"] = {**probes, **found.get("probes", {})}
-    return Evidence(Observation(NOW, **found), nodes, expected, Controller(**{"cluster_name": "prod", **(controller or {})}))
+    return Evidence(
+        Observation(NOW, **found), nodes, expected, Controller(**{"cluster_name": "prod", **(controller or {})})
+    )

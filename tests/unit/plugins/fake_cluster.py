@@ -3,8 +3,8 @@
 
 test_fake_cluster.py compares it with recordings, and tests/servers/test_fakes.py with running servers of each product.
 
-It implements only the endpoints that the modules use: init, seal, join, membership, autopilot, leadership and snapshots. Tests inject
-faults by setting attributes.
+It implements only the endpoints that the modules use: init, seal, join, membership, autopilot, leadership and
+snapshots. Tests inject faults by setting attributes.
 """
 
 from __future__ import annotations
@@ -37,7 +37,9 @@ RAFT = "sys/storage/raft"
 def make_tls(directory: pathlib.Path) -> pathlib.Path:
     now = datetime.datetime.now(datetime.timezone.utc)
     ca = (str(directory / "ca.pem"), str(directory / "ca.key"))
-    pki_certificate.issue(pki_certificate.CertificatePaths(*ca, "", ""), pki_certificate.CertificateSpec("ca", "test CA", (), 30, 1), now)
+    pki_certificate.issue(
+        pki_certificate.CertificatePaths(*ca, "", ""), pki_certificate.CertificateSpec("ca", "test CA", (), 30, 1), now
+    )
     for name, names in (("server", ("DNS:localhost", "IP:127.0.0.1")), ("named", ("DNS:holdfast.test",))):
         place = pki_certificate.CertificatePaths(str(directory / f"{name}.pem"), str(directory / f"{name}.key"), *ca)
         pki_certificate.issue(place, pki_certificate.CertificateSpec("server", name, names, 30, 1), now)
@@ -103,7 +105,8 @@ class FakeCluster:
         self.denied: set[str] = set()  # Paths that the token's policies deny.
         self.authorized: list[tuple[str, str]] = []  # Requests that had a valid token.
         self.calls: list[str] = []
-        self.restore_delay = 0.0  # Seconds between the response to a restore and its start. OpenBao and Vault restore in the background.
+        # Seconds between the response to a restore and its start. OpenBao and Vault restore in the background.
+        self.restore_delay = 0.0
         self.dr_tokens: list[str] = []  # DR operation tokens that were sent with removals.
 
     def replace_shares(self) -> list[str]:
@@ -139,11 +142,13 @@ class FakeNode:
         self.given: list[str] = []
         self.requests: list[tuple[str, str]] = []
         self.seal_type = "shamir"
-        self.sealed_reads = 0  # How often seal-status still reports sealed after the last key, like a joining server without data.
+        # How often seal-status still reports sealed after the last key, like a joining server without data.
+        self.sealed_reads = 0
         self.loses_non_voter = True  # OpenBao does this with a Shamir seal.
         self.rounds, self.hidden = 2, 0  # Initial values for its Member after it joins.
         self.extensions = True  # If set, the server supports promote and demote.
-        self.holdfast = False  # False imitates OpenBao, which lacks join-status and rejects an address combined with auto_join.
+        # False imitates OpenBao, which lacks join-status and rejects an address combined with auto_join.
+        self.holdfast = False
         self.trying = 0  # The number of attempts of a background join, or 0 if there is none.
         self.joins: list[dict[str, t.Any]] = []  # The join requests that it received.
         self.redirect_to = ""
@@ -207,7 +212,10 @@ class FakeNode:
             self.cluster.asked_for_capabilities = True
             if not self.cluster.capabilities:
                 return 403, ["permission denied"]
-            return 200, {asked: ["deny"] if asked in self.cluster.denied else self.cluster.capabilities for asked in body["paths"]}
+            return 200, {
+                asked: ["deny"] if asked in self.cluster.denied else self.cluster.capabilities
+                for asked in body["paths"]
+            }
         if path in self.cluster.denied:
             return 403, ["permission denied"]
         self.cluster.authorized.append((method, path))
@@ -266,7 +274,9 @@ class FakeNode:
         lead = self.lab.nodes.get(self.cluster.leader)
         status: dict[str, t.Any] = {"ha_enabled": True, "leader_address": lead.url if lead else ""}
         status["leader_cluster_address"] = f"https://{lead.address}" if lead else ""
-        status.update(raft_committed_index=self.cluster.index, raft_applied_index=min(self.cluster.index, self.stuck_at))
+        status.update(
+            raft_committed_index=self.cluster.index, raft_applied_index=min(self.cluster.index, self.stuck_at)
+        )
         return {**status, **({"is_self": True, "active_time": "2026-11-24T00:00:00Z"} if self.leads else {})}
 
     def init(self, body: dict[str, t.Any]) -> Reply:
@@ -308,7 +318,9 @@ class FakeNode:
         if self.pending:
             self.pending = False
             permanent = self.non_voter and not self.loses_non_voter
-            self.cluster.members[self.node_id] = Member(self.address, permanent=permanent, rounds=self.rounds, hidden=self.hidden)
+            self.cluster.members[self.node_id] = Member(
+                self.address, permanent=permanent, rounds=self.rounds, hidden=self.hidden
+            )
         if not self.cluster.leader:
             self.cluster.leader = self.node_id
 
@@ -316,7 +328,10 @@ class FakeNode:
         if not self.trying:
             return {"pending": False, "since": None, "attempts": 0, "candidates": []}
         self.trying += 1
-        candidates = [{"address": "10.0.0.9:8200", "class": "no_answer"}, {"address": "10.0.0.8:8200", "class": "sealed"}]
+        candidates = [
+            {"address": "10.0.0.9:8200", "class": "no_answer"},
+            {"address": "10.0.0.8:8200", "class": "sealed"},
+        ]
         return {"pending": True, "since": "2026-11-26T13:40:01Z", "attempts": self.trying, "candidates": candidates}
 
     def join(self, body: dict[str, t.Any]) -> Reply:
@@ -371,7 +386,11 @@ class FakeNode:
             if not self.leads and not cluster.holdfast:
                 return 500, ["vault cannot seal when in standby mode; please restart instead"]
             self.sealed = True
-            left = [i for i, m in cluster.members.items() if m.voter and i in self.lab.nodes and not self.lab.nodes[i].sealed]
+            left = [
+                i
+                for i, m in cluster.members.items()
+                if m.voter and i in self.lab.nodes and not self.lab.nodes[i].sealed
+            ]
             if cluster.leader == self.node_id and 2 * len(left) > len(cluster.members):
                 cluster.leader = left[0]
             return 204, None
@@ -393,18 +412,32 @@ class FakeNode:
         cluster = self.cluster
         assert cluster is not None
         if update:
-            cluster.authorities.append({"sha256": f"{len(cluster.authorities):064x}", "not_before": "2026-12-01T00:00:00Z"})
+            cluster.authorities.append(
+                {"sha256": f"{len(cluster.authorities):064x}", "not_before": "2026-12-01T00:00:00Z"}
+            )
             return 204, None
         away = sorted(i for i, member in cluster.members.items() if not member.healthy)
         rotating = len(cluster.authorities) > 1
         if rotating and not away:
             del cluster.authorities[:-1]  # The old CAs are reported only once.
-        return 200, {"data": {"authorities": list(cluster.authorities), "rotating": rotating, "waiting_for": away if rotating else []}}
+        return 200, {
+            "data": {
+                "authorities": list(cluster.authorities),
+                "rotating": rotating,
+                "waiting_for": away if rotating else [],
+            }
+        }
 
     def _servers(self) -> list[dict[str, t.Any]]:
         assert self.cluster is not None
         return [
-            {"node_id": i, "address": m.address, "leader": i == self.cluster.leader, "protocol_version": "3", "voter": m.voter}
+            {
+                "node_id": i,
+                "address": m.address,
+                "leader": i == self.cluster.leader,
+                "protocol_version": "3",
+                "voter": m.voter,
+            }
             for i, m in self.cluster.members.items()
         ]
 
@@ -412,7 +445,9 @@ class FakeNode:
         assert self.cluster is not None
         nodes = [self.lab.nodes[i] for i in self.cluster.members if i in self.lab.nodes]
         nodes = [node for node in nodes if not (node.sealed and self.cluster.forgetful)]
-        return [{"api_address": n.url, "cluster_address": f"https://{n.address}", "active_node": n.leads} for n in nodes]
+        return [
+            {"api_address": n.url, "cluster_address": f"https://{n.address}", "active_node": n.leads} for n in nodes
+        ]
 
     def _autopilot_state(self) -> Reply:
         assert self.cluster is not None
@@ -467,10 +502,15 @@ class FakeNode:
             with tarfile.open(fileobj=io.BytesIO(raw), mode="r:gz") as tar:
                 parts = {m.name: tar.extractfile(m).read() for m in tar}  # type: ignore[union-attr]
         except (tarfile.TarError, OSError, EOFError):
-            return 400 if self.cluster.holdfast else 500, ["1 error occurred:\n\t* failed to decompress snapshot: gzip: invalid header\n\n"]
+            return 400 if self.cluster.holdfast else 500, [
+                "1 error occurred:\n\t* failed to decompress snapshot: gzip: invalid header\n\n"
+            ]
         key_id = parts["SHA256SUMS.sealed"].split()[0].decode()
         if key_id != self.cluster.key_id and not force:
-            text = "possibly the snapshot is using a different set of unseal keys; use the snapshot-force API to bypass this check"
+            text = (
+                "possibly the snapshot is using a different set of unseal keys; use the snapshot-force API to bypass "
+                "this check"
+            )
             return 400, [f"could not verify hash file, {text}"]
         if self.cluster.restore_delay:
             self.cluster.index += 1  # Another client writes in the meantime.
@@ -488,7 +528,12 @@ class FakeNode:
             cluster.key_id = key_id  # The servers can decrypt the snapshot with their current keys.
         elif key_id != cluster.key_id:
             source = FakeCluster.registry[key_id]
-            cluster.key_id, cluster.threshold, cluster.token, cluster.cluster_id = key_id, source.threshold, source.token, key_id
+            cluster.key_id, cluster.threshold, cluster.token, cluster.cluster_id = (
+                key_id,
+                source.threshold,
+                source.token,
+                key_id,
+            )
             for node in self.lab.nodes.values():
                 node.sealed = node.sealed or node.cluster is cluster
 
@@ -558,7 +603,14 @@ def _handler(node: FakeNode) -> type[BaseHTTPRequestHandler]:
             if status >= 400:
                 body = {"errors": body}
             elif "data" in body:
-                body = {"request_id": "r", "lease_id": "", "renewable": False, "lease_duration": 0, **body, "auth": None}
+                body = {
+                    "request_id": "r",
+                    "lease_id": "",
+                    "renewable": False,
+                    "lease_duration": 0,
+                    **body,
+                    "auth": None,
+                }
             return json.dumps(body).encode()
 
         def _reply(self, status: int, body: bytes, headers: dict[str, str]) -> None:

@@ -37,11 +37,17 @@ class FakeHost:
     def _ip(self, words: list[str]) -> str:
         if "route" in words:
             return f"{words[-1]} dev host{int(':' in words[-1])} src 192.0.2.11 uid 0 \\    cache \n"
-        return "2: host0    inet 192.0.2.11/24 scope global host0\\       valid_lft forever\n" if words[-1] == "192.0.2.11" else ""
+        return (
+            "2: host0    inet 192.0.2.11/24 scope global host0\\       valid_lft forever\n"
+            if words[-1] == "192.0.2.11"
+            else ""
+        )
 
     def _ufw(self, words: list[str]) -> str:
         if words == ["show", "added"]:
-            return "\n".join(["Added user rules (see 'ufw status' for running firewall):", *(self.ufw.values() or ["(None)"]), ""])
+            return "\n".join(
+                ["Added user rules (see 'ufw status' for running firewall):", *(self.ufw.values() or ["(None)"]), ""]
+            )
         if words[0] == "delete":
             del self.ufw[" ".join(words[2:])]
         else:
@@ -63,7 +69,14 @@ class FakeHost:
         return "success\n"
 
     def _zone(self, zone: str, permanent: bool) -> str:
-        settings = {"target": "default", "interfaces": "", "sources": "", **self.zones[zone], "source-ports": "", "rich rules": ""}
+        settings = {
+            "target": "default",
+            "interfaces": "",
+            "sources": "",
+            **self.zones[zone],
+            "source-ports": "",
+            "rich rules": "",
+        }
         rules = [f"\t{rule}" for *place, rule in self.rich if place == [permanent, zone]]
         heading = f"{zone} (active)" if settings["interfaces"] or settings["sources"] else zone
         return "\n".join([heading, *(f"  {key}: {value}" for key, value in settings.items()), *rules, "\n"])

@@ -29,7 +29,11 @@ class SharedNode(FakeNode):
         return {**super().seal_status(), "storage_type": "postgresql"}
 
     def leader(self) -> dict[str, t.Any]:
-        status = super().leader() if self.inside else {"ha_enabled": True, "raft_committed_index": 0, "raft_applied_index": 0}
+        status = (
+            super().leader()
+            if self.inside
+            else {"ha_enabled": True, "raft_committed_index": 0, "raft_applied_index": 0}
+        )
         return {name: value for name, value in status.items() if self.tells_index or not name.startswith("raft_")}
 
     def answer(self, method: str, path: str, token: str, raw: bytes) -> Reply:
@@ -63,7 +67,9 @@ class SharedNode(FakeNode):
         if self.sealed or self.cluster is None:
             return 400, ["node must be unsealed to bootstrap"]
         if self.cluster.members:
-            return 500, [f"{FORMED}: servers that serve from this storage form a cluster; join it" if not self.inside else FORMED]
+            return 500, [
+                f"{FORMED}: servers that serve from this storage form a cluster; join it" if not self.inside else FORMED
+            ]
         self.cluster.members[self.node_id] = Member(self.address, voter=True)
         self.cluster.leader = self.node_id
         return 200, None

@@ -22,8 +22,22 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import multiply
 
 NAMES = {
-    "openbao": ("core/root-key", "core/shamir-kek", "core/versions/2.6.2", "core/wrapping/jwtkey", "core/mounts/1c92b200", "core/lock"),
-    "vault": ("core/master", "core/shamir-kek", "core/mounts", "core/auth", "core/versions/2.0.1", "core/wrapping/jwtkey"),
+    "openbao": (
+        "core/root-key",
+        "core/shamir-kek",
+        "core/versions/2.6.2",
+        "core/wrapping/jwtkey",
+        "core/mounts/1c92b200",
+        "core/lock",
+    ),
+    "vault": (
+        "core/master",
+        "core/shamir-kek",
+        "core/mounts",
+        "core/auth",
+        "core/versions/2.0.1",
+        "core/wrapping/jwtkey",
+    ),
     "holdfast": (
         "core/root-key",
         "core/shamir-kek",
@@ -39,8 +53,12 @@ NAMES = {
 def archive(state: bytes, sealed_by: str, index: int = 7) -> bytes:
     """Return a snapshot archive. `sealed_by` represents the seal key."""
     servers = [{"Suffrage": 0, "ID": "n1", "Address": "127.0.0.1:8201"}]
-    meta = json.dumps({"Version": 1, "Index": index, "Term": 2, "Size": len(state), "Configuration": {"Servers": servers}}).encode()
-    sums = "".join(f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in (("meta.json", meta), ("state.bin", state)))
+    meta = json.dumps(
+        {"Version": 1, "Index": index, "Term": 2, "Size": len(state), "Configuration": {"Servers": servers}}
+    ).encode()
+    sums = "".join(
+        f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in (("meta.json", meta), ("state.bin", state))
+    )
     out = io.BytesIO()
     with gzip.GzipFile(fileobj=out, mode="wb", mtime=0) as stream, tarfile.open(fileobj=stream, mode="w") as tar:
         for name, data in (
@@ -68,12 +86,16 @@ class Seal:
         kek, iv = os.urandom(32), os.urandom(12)
         sealed = iv + AESGCM(kek).encrypt(iv, json.dumps([base64.b64encode(os.urandom(32)).decode()]).encode(), None)
         parts = [kek] if threshold == 1 else split(kek, shares, threshold)
-        return cls([base64.b64encode(part).decode() for part in parts], threshold, b"\x0a" + varint(len(sealed)) + sealed)
+        return cls(
+            [base64.b64encode(part).decode() for part in parts], threshold, b"\x0a" + varint(len(sealed)) + sealed
+        )
 
     def state(self, layout: str = "openbao", kind: str = "shamir") -> bytes:
         config = {"type": kind, "secret_shares": len(self.shares), "secret_threshold": self.threshold}
         values = {"core/seal-config": json.dumps(config).encode(), "core/hsm/barrier-unseal-keys": self.blob}
-        values.update({name: b"\0\0\0\1\2" + os.urandom(28) for name in ("core/keyring", "logical/x/y", *NAMES[layout])})
+        values.update(
+            {name: b"\0\0\0\1\2" + os.urandom(28) for name in ("core/keyring", "logical/x/y", *NAMES[layout])}
+        )
         return b"".join(record(name, values[name]) for name in sorted(values))
 
 

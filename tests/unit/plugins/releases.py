@@ -37,6 +37,10 @@ def packed(path: pathlib.Path, files: dict[str, bytes]) -> pathlib.Path:
     parts = {"debian-binary": b"2.0\n", "control.tar.gz": b"odd", "data.tar.xz": stream.getvalue()}
     text = b"!<arch>\n"
     for name, content in parts.items():
-        text += f"{name:<16}{0:<12}{0:<6}{0:<6}{'100644':<8}{len(content):<10}`\n".encode() + content + b"\n" * (len(content) % 2)
+        text += (
+            f"{name:<16}{0:<12}{0:<6}{0:<6}{'100644':<8}{len(content):<10}`\n".encode()
+            + content
+            + b"\n" * (len(content) % 2)
+        )
     path.write_bytes(text)
     return path

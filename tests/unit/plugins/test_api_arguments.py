@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the options that modules inherit from holdfast_api, and of where they then run (plugins/action/raft_info.py)."""
+"""Tests of the options that modules inherit from holdfast_api, and of where they then run
+(plugins/action/raft_info.py).
+"""
 
 from __future__ import annotations
 
@@ -53,7 +55,11 @@ def test_every_module_gets_the_tls_server_name(module: str) -> None:
 
 def test_every_module_in_the_group_uses_the_action_plugin() -> None:
     runtime = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())
-    bound = {name for name, about in runtime["plugin_routing"]["modules"].items() if about == {"action_plugin": "holdfast.raft.raft_info"}}
+    bound = {
+        name
+        for name, about in runtime["plugin_routing"]["modules"].items()
+        if about == {"action_plugin": "holdfast.raft.raft_info"}
+    }
     assert {*bound, "raft_info"} == set(runtime["action_groups"]["raft"])
     assert set(API_OPTIONS) <= bound
 
@@ -66,7 +72,13 @@ def test_modules_run_on_the_controller(tmp_path: pathlib.Path, more: dict[str, t
     """This works even if the host is unreachable and has its own Python and privilege settings."""
     file = tmp_path / "init.json"
     file.write_text("no shares")
-    task = {"holdfast.raft.raft_unseal": {"wait_timeout": 1}, "ignore_errors": True, "ignore_unreachable": True, "register": "done", **more}
+    task = {
+        "holdfast.raft.raft_unseal": {"wait_timeout": 1},
+        "ignore_errors": True,
+        "ignore_unreachable": True,
+        "register": "done",
+        **more,
+    }
     said = {"ansible.builtin.debug": {"msg": "{{ done.msg | default('') }}"}}
     api = {"url": ["http://127.0.0.1:1"], "shares_file": str(file)}
     play = {"hosts": "all", "gather_facts": False, "vars": {"holdfast_api": api}, "tasks": [task, said]}
@@ -82,4 +94,6 @@ def test_modules_run_on_the_controller(tmp_path: pathlib.Path, more: dict[str, t
     program = pathlib.Path(sys.executable).with_name("ansible-playbook")
     command = [program, "-i", tmp_path / "hosts.json", "--limit", "n1", tmp_path / "play.yml"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert ("no connection to http://127.0.0.1:1" in " ".join(done.stdout.split())) == ("vars" not in more), done.stdout + done.stderr
+    assert ("no connection to http://127.0.0.1:1" in " ".join(done.stdout.split())) == ("vars" not in more), (
+        done.stdout + done.stderr
+    )

@@ -69,9 +69,19 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
         "HOLDFAST_PROGRESS_SECONDS": "2",  # The callback allows this long for skipping a task.
         "PYTHONUNBUFFERED": "",
     }
-    command = [pathlib.Path(sys.executable).parent / "ansible-playbook", "-i", "a,b,c,d", "-c", "local", "--diff", "play.yml"]
+    command = [
+        pathlib.Path(sys.executable).parent / "ansible-playbook",
+        "-i",
+        "a,b,c,d",
+        "-c",
+        "local",
+        "--diff",
+        "play.yml",
+    ]
     with (place / "output").open("w") as stream:
-        subprocess.run(command, cwd=place, env=environment, stdin=subprocess.DEVNULL, stdout=stream, stderr=stream, check=False)
+        subprocess.run(
+            command, cwd=place, env=environment, stdin=subprocess.DEVNULL, stdout=stream, stderr=stream, check=False
+        )
     return (place / "output").read_text()
 
 
@@ -94,7 +104,9 @@ def test_each_message_appears_once(output: str, text: str) -> None:
 
 def test_every_failed_host_is_named(output: str) -> None:
     assert [
-        text for text in ("a: Break: failed", "b: Break: failed", "c: Hide: failed", "d: Conclude: failed") if text not in output
+        text
+        for text in ("a: Break: failed", "b: Break: failed", "c: Hide: failed", "d: Conclude: failed")
+        if text not in output
     ] == [], output
 
 
@@ -102,7 +114,9 @@ def test_a_long_task_shows_progress(output: str) -> None:
     assert "  running: Wait for the progress line (" in output
 
 
-@pytest.mark.parametrize("text", ["harmless", "planted", "One or more items failed", "Wait for the progress line: failed"])
+@pytest.mark.parametrize(
+    "text", ["harmless", "planted", "One or more items failed", "Wait for the progress line: failed"]
+)
 def test_ignored_errors_and_hidden_values_do_not_appear(output: str, text: str) -> None:
     assert text not in output, output
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A test of a module's diff on the controller. In the folder `modules`, ansible-test hides the controller's packages."""
+"""A test of a module's diff on the controller.
+
+In the folder `modules`, ansible-test hides the controller's packages.
+"""
 
 from __future__ import annotations
 

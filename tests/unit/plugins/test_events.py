@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that Ansible's output and ansible-runner's events contain no secret for joins and removals, even with `-vvv`."""
+"""Tests that Ansible's output and ansible-runner's events contain no secret for joins and removals, even with
+`-vvv`.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,10 @@ EXPRESSION = 'provider=aws region=eu secret_access_key=planted-key/1 session_tok
 
 
 def tasks(lab: Lab, shares: list[str]) -> list[dict[str, t.Any]]:
-    """Return tasks for predicted, refused, failed, unfinished and successful joins, and a removal. All secrets are in variables."""
+    """Return tasks for predicted, refused, failed, unfinished and successful joins, and a removal.
+
+    All secrets are in variables.
+    """
     join = {
         "url": lab.nodes["n2"].url,
         "node_id": "n2",
@@ -64,7 +69,12 @@ def test_no_event_has_a_secret(lab: Lab, tmp_path: pathlib.Path) -> None:
     }
     for directory in ("inventory", "project"):
         (tmp_path / directory).mkdir()
-    values = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "expression": EXPRESSION, "dr_token": PLANTED[2]}
+    values = {
+        "ansible_connection": "local",
+        "ansible_python_interpreter": sys.executable,
+        "expression": EXPRESSION,
+        "dr_token": PLANTED[2],
+    }
     (tmp_path / "inventory" / "hosts.json").write_text(json.dumps({"all": {"hosts": {"localhost": values}}}))
     (tmp_path / "project" / "play.yml").write_text(json.dumps([play]))
     environment = {
@@ -73,7 +83,12 @@ def test_no_event_has_a_secret(lab: Lab, tmp_path: pathlib.Path) -> None:
         "PATH": f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}",
     }
     run = ansible_runner.run(
-        private_data_dir=str(tmp_path), playbook="play.yml", cmdline="--diff", verbosity=3, envvars=environment, quiet=True
+        private_data_dir=str(tmp_path),
+        playbook="play.yml",
+        cmdline="--diff",
+        verbosity=3,
+        envvars=environment,
+        quiet=True,
     )
     events = list(run.events)
     text = "\n".join(path.read_text(errors="replace") for path in (tmp_path / "artifacts").rglob("*") if path.is_file())
@@ -84,6 +99,8 @@ def test_no_event_has_a_secret(lab: Lab, tmp_path: pathlib.Path) -> None:
     assert sum(e["event"] == "runner_on_ok" and e["event_data"]["res"]["changed"] for e in events) == 4
     assert [body["auto_join"] for body in lab.nodes["n2"].joins] == [EXPRESSION] * 4
     assert cluster.dr_tokens == [PLANTED[2]]
-    assert "secret_access_key=********" in text or "secret_access_key=$REDACTED$" in text, "the rest of the expression is shown"
+    assert "secret_access_key=********" in text or "secret_access_key=$REDACTED$" in text, (
+        "the rest of the expression is shown"
+    )
     for secret in PLANTED:
         assert secret not in text

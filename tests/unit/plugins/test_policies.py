@@ -31,7 +31,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 
 OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delete"}
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
-# These requests may be denied. They only check that a server responds, or look at token renewal, which the default policy allows.
+# These requests may be denied. They only check that a server responds, or look at token renewal, which the default
+# policy allows.
 NEEDLESS = {("sys/mounts", "read"), ("auth/token/lookup-self", "read")}
 # The scheduled job runs on the hosts. tests/servers/test_scheduled_job.py tries these permissions with real servers.
 OF_THE_JOB = {
@@ -73,11 +74,18 @@ class Work:
         self.cluster.state = seal.state("holdfast")
         urls = {name: node.url for name, node in self.lab.nodes.items()}
         about = {"present": True, "running": True, "state": True}
-        hosts = [{"host": name, "node_id": name, "url": url, "restart": name == "n2", **about} for name, url in urls.items()]
+        hosts = [
+            {"host": name, "node_id": name, "url": url, "restart": name == "n2", **about} for name, url in urls.items()
+        ]
         self.cluster.format = 3
         self.run(raft_preflight, hosts=hosts, shares=seal.shares, audit=True)
         self.run(
-            raft_preflight, hosts=hosts, shares=seal.shares, installs=False, servers=["OpenBao 2.6.2"], audit_devices='[{"type": "file"}]'
+            raft_preflight,
+            hosts=hosts,
+            shares=seal.shares,
+            installs=False,
+            servers=["OpenBao 2.6.2"],
+            audit_devices='[{"type": "file"}]',
         )
         joiner = self.lab.node("n4")
         leader = {"leader_api_addr": urls["n1"], "cluster_url": list(urls.values()), "shares": self.cluster.shares}
@@ -87,7 +95,8 @@ class Work:
         self.run(raft_step_down, node_ids=["n1"])
         self.run(raft_peer, node_ids=["n1"], state="absent", wait_timeout=15)
         self.run(raft_info, read_metrics=False)  # as in the summary of every playbook but status
-        run_module(raft_upgrade.main, self.lab.params(self.cluster), check=True)  # The playbook upgrade asks first if it could finish.
+        # The playbook upgrade asks first if it could finish.
+        run_module(raft_upgrade.main, self.lab.params(self.cluster), check=True)
 
     def upgrade(self) -> None:
         self.run(raft_upgrade)
@@ -115,7 +124,8 @@ def asked(cluster: FakeCluster) -> set[tuple[str, str]]:
 def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path, job: str) -> None:
     work = Work(lab, tmp_path)
     getattr(work, job)()
-    optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()  # The policy default has it, too.
+    # The policy default has it, too.
+    optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()
     needless = NEEDLESS - {("sys/mounts", "read")} if job == "status" else NEEDLESS  # It looks for PKI mounts.
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
@@ -126,5 +136,16 @@ def test_every_policy_is_written_and_tested() -> None:
     assert (
         set(written.split(", "))
         == files
-        == {"status", "snapshot", "restore", "members", "upgrade", "certificates", "seal", "rekey", "root-token", "metrics"}
+        == {
+            "status",
+            "snapshot",
+            "restore",
+            "members",
+            "upgrade",
+            "certificates",
+            "seal",
+            "rekey",
+            "root-token",
+            "metrics",
+        }
     )

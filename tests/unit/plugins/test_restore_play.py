@@ -37,7 +37,9 @@ class Controller:
         self.keys = home / "init.json"
         self.keep(self.cluster, self.keys)
         self.snapshots = home / "snapshots"
-        self.hosts: dict[str, t.Any] = {node_id: {"holdfast_node_api_addr": lab.nodes[node_id].url} for node_id in ("n1", "n2", "n3")}
+        self.hosts: dict[str, t.Any] = {
+            node_id: {"holdfast_node_api_addr": lab.nodes[node_id].url} for node_id in ("n1", "n2", "n3")
+        }
         self.variables: dict[str, t.Any] = {
             "holdfast_home": str(home),
             "holdfast_shares_file": str(self.keys),
@@ -94,7 +96,9 @@ def test_the_keys_for_the_pre_restore_backup_are_kept(here: Controller) -> None:
     here.variables.update(holdfast_shares_file="", holdfast_shares_command=str(program))
     before, other = json.loads(kept.read_text()), here.lab.cluster("m1")
     theirs = here.keep(other, here.home / "old.json")
-    status, text = here.play("restore", holdfast_snapshot_file=here.saved(other, "old.snap"), holdfast_restore_shares_file=str(theirs))
+    status, text = here.play(
+        "restore", holdfast_snapshot_file=here.saved(other, "old.snap"), holdfast_restore_shares_file=str(theirs)
+    )
     assert status == 0, text
     keys = here.backup_keys()
     assert json.loads(keys.read_text()) == before
@@ -104,12 +108,16 @@ def test_the_keys_for_the_pre_restore_backup_are_kept(here: Controller) -> None:
 
 
 def test_restore_into_a_new_cluster_after_losing_the_old_one(here: Controller) -> None:
-    """The inventory still has the old cluster's token, but the new cluster knows only the token that its build stored."""
+    """The inventory still has the old cluster's token, but the new cluster knows only the token that its build
+    stored.
+    """
     lost = here.lab.cluster("m1")
     here.variables["holdfast_token_file"] = str(here.home / "token")
     (here.home / "token").write_text(lost.token)
     theirs = here.keep(lost, here.home / "old.json")
-    status, text = here.play("restore", holdfast_snapshot_file=here.saved(lost, "last.snap"), holdfast_restore_shares_file=str(theirs))
+    status, text = here.play(
+        "restore", holdfast_snapshot_file=here.saved(lost, "last.snap"), holdfast_restore_shares_file=str(theirs)
+    )
     assert status == 0, text
     assert "problem:" not in text
     assert "the cluster does not know the token that was given" in text
@@ -138,7 +146,9 @@ def test_a_restore_that_leaves_no_valid_token_fails(here: Controller) -> None:
     path = here.saved(here.cluster, "a.snap")
     (here.home / "token").write_text("s.new")
     here.cluster.newer_tokens.add("s.new")
-    here.keep(here.cluster, here.keys).write_text(json.dumps({"keys_base64": here.cluster.shares, "root_token": "s.revoked"}))
+    here.keep(here.cluster, here.keys).write_text(
+        json.dumps({"keys_base64": here.cluster.shares, "root_token": "s.revoked"})
+    )
     status, text = here.play("restore", holdfast_snapshot_file=path, holdfast_token_file=str(here.home / "token"))
     assert status != 0
     assert "they know no token that is here" in text
@@ -181,7 +191,9 @@ def test_old_snapshots_are_pruned_when_the_cluster_name_has_a_slash(here: Contro
     stem = f"eu-{here.cluster.cluster_id[:8]}"
     for name in (f"{stem}-20260101T000000Z.snap", f"{stem}-20260102T000000Z.snap", "mine.snap"):
         here.snapshots.joinpath("prod", name).touch()
-    status, text = here.play("snapshot", holdfast_cluster_name="prod/eu", holdfast_snapshot_keep=1, holdfast_allow_ephemeral=True)
+    status, text = here.play(
+        "snapshot", holdfast_cluster_name="prod/eu", holdfast_snapshot_keep=1, holdfast_allow_ephemeral=True
+    )
     assert status == 0, text
     kept = sorted(path.name for path in here.snapshots.rglob("*.snap"))
     assert (len(kept), kept[1]) == (2, "mine.snap")
@@ -202,7 +214,9 @@ def test_a_removed_server_that_keeps_responding_causes_a_warning(here: Controlle
     given = {"holdfast_remove": "n3", "holdfast_wipe": False}
     status, text = here.play("shrink", **given)
     assert status == 0, text
-    assert (f"WARNING: {here.lab.nodes['n3'].url}: no longer in the cluster, and goes on answering" in text) is not holdfast
+    assert (
+        f"WARNING: {here.lab.nodes['n3'].url}: no longer in the cluster, and goes on answering" in text
+    ) is not holdfast
     assert "WARNING: n3 leaves the cluster, but holdfast_wipe is false" in text
 
 
@@ -210,16 +224,27 @@ def test_a_removed_server_that_is_not_in_the_inventory(here: Controller) -> None
     del here.hosts["n3"]
     status, text = here.play("shrink")
     assert status == 0, text
-    assert re.search(r"WARNING: n3 \(.+\) leaves the cluster but is not in the inventory.* into the group holdfast_retired", text)
+    assert re.search(
+        r"WARNING: n3 \(.+\) leaves the cluster but is not in the inventory.* into the group holdfast_retired", text
+    )
 
 
 def test_each_host_has_its_own_wait_timeout(here: Controller) -> None:
     here.hosts["n1"]["holdfast_wait_timeout"] = 77
     here.hosts["n2"]["holdfast_wait_timeout"] = "300"
     tasks = [{"ansible.builtin.debug": {"msg": "{{ inventory_hostname }} waits {{ _hf_wait_timeout }}"}}]
-    waits = {"hosts": "holdfast", "gather_facts": False, "vars_files": [str(ROOT / "playbooks/vars/plan.yml")], "tasks": tasks}
+    waits = {
+        "hosts": "holdfast",
+        "gather_facts": False,
+        "vars_files": [str(ROOT / "playbooks/vars/plan.yml")],
+        "tasks": tasks,
+    }
     (here.home / "waits.yml").write_text(json.dumps([waits]))
     _status, text = here.play(str(here.home / "waits"))
     assert sorted(re.findall(r"n\d waits \d+", text)) == ["n1 waits 77", "n2 waits 300", "n3 waits 120"]
-    used = {value for path in (ROOT / "playbooks").rglob("*.yml") for value in re.findall(r"\S*wait_timeout }}", path.read_text())}
+    used = {
+        value
+        for path in (ROOT / "playbooks").rglob("*.yml")
+        for value in re.findall(r"\S*wait_timeout }}", path.read_text())
+    }
     assert used == {"_hf_wait_timeout }}"}

@@ -57,13 +57,19 @@ def built(builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest
     return t.cast("dict[str, t.Any]", builder.build(["cp311-x86_64-glibc2.36"], tmp_path, SOURCE, False))
 
 
-def test_the_archive_has_the_installer_lock_and_wheels(builder: types.ModuleType, built: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_the_archive_has_the_installer_lock_and_wheels(
+    builder: types.ModuleType, built: dict[str, t.Any], tmp_path: pathlib.Path
+) -> None:
     assert built["changed"]
     with tarfile.open(built["path"]) as tar:
         names = tar.getnames()
         lock = tar.extractfile("requirements.lock").read().decode()  # type: ignore[union-attr]
     assert names[:4] == ["install.py", "supervise.py", "requirements.lock", "archive.json"]
-    assert sorted(names[4:]) == ["wheels/a-1-cp311-x.whl", "wheels/a-1-cp312-x.whl", "wheels/holdfast-2-py3-none-any.whl"]
+    assert sorted(names[4:]) == [
+        "wheels/a-1-cp311-x.whl",
+        "wheels/a-1-cp312-x.whl",
+        "wheels/holdfast-2-py3-none-any.whl",
+    ]
     digest = hashlib.sha256(b"a-1-cp312-x.whl").hexdigest()
     assert re.search(rf"(?m)^a==1 --hash=sha256:\w+ --hash=sha256:{digest}$|^a==1 --hash=sha256:{digest} ", lock)
     content = pathlib.Path(built["path"]).read_bytes()
@@ -76,7 +82,10 @@ def test_the_archive_has_the_installer_lock_and_wheels(builder: types.ModuleType
 
 @pytest.mark.slow
 def test_the_wheel_has_all_of_the_source(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
-    """The collection may be installed inside a user's repository. Its .gitignore must not apply to the server's source."""
+    """The collection may be installed inside a user's repository.
+
+    Its .gitignore must not apply to the server's source.
+    """
     source = tmp_path / "collections" / "node"
     shutil.copytree(SOURCE, source, ignore=shutil.ignore_patterns("tests", ".*"))
     (source / "src" / "holdfast" / "__pycache__").mkdir(exist_ok=True)
@@ -84,7 +93,9 @@ def test_the_wheel_has_all_of_the_source(builder: types.ModuleType, tmp_path: pa
     (tmp_path / ".gitignore").write_text("*token*\naudit/\n")
     builder.pip("wheel", "--no-deps", str(source), "-w", str(tmp_path))
     assert sorted(builder.wheel_files(next(tmp_path.glob("holdfast-*.whl")))) == sorted(builder.source_files(SOURCE))
-    assert builder.digest(builder.wheel_files(next(tmp_path.glob("holdfast-*.whl")))) == builder.digest(builder.source_files(SOURCE))
+    assert builder.digest(builder.wheel_files(next(tmp_path.glob("holdfast-*.whl")))) == builder.digest(
+        builder.source_files(SOURCE)
+    )
 
 
 def test_a_missing_server_source_is_reported(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
@@ -125,7 +136,9 @@ def test_locks_with_extras_have_no_duplicate_packages(builder: types.ModuleType)
     names = re.findall(r"(?m)^([A-Za-z0-9_.-]+)==", both)
     assert len(names) == len(set(names)), "no package twice"
     assert {"dnspython", "zeroconf", "ifaddr"} <= set(names)
-    everything = re.findall(r"(?m)^([A-Za-z0-9_.-]+)==", builder.locked([path.stem for path in (FILES / "extras").glob("*.lock")]))
+    everything = re.findall(
+        r"(?m)^([A-Za-z0-9_.-]+)==", builder.locked([path.stem for path in (FILES / "extras").glob("*.lock")])
+    )
     assert len(everything) == len(set(everything)), "two extras want different versions of one package: run make lock"
 
 
@@ -184,7 +197,9 @@ def test_the_wheel_for_this_machine_is_recognised(tags: str, glibc: int | None, 
 
 
 @pytest.mark.parametrize("place", ["opt", "with space", "long" * 40])
-def test_the_installed_program_starts_and_a_bad_wheel_is_refused(builder: types.ModuleType, tmp_path: pathlib.Path, place: str) -> None:
+def test_the_installed_program_starts_and_a_bad_wheel_is_refused(
+    builder: types.ModuleType, tmp_path: pathlib.Path, place: str
+) -> None:
     install, wheels, archive = load("install"), tmp_path / "wheels", tmp_path / "archive.tar"
     wheels.mkdir()
     wheel = wheels / "holdfast-1-py3-none-any.whl"
@@ -232,10 +247,14 @@ def test_a_relative_source_is_a_directory_and_not_a_package_name(
     monkeypatch.setattr(builder, "pip", lambda *arguments: asked.append(arguments))
     monkeypatch.setattr(builder, "bundled_wheels", lambda *_: [])
     monkeypatch.chdir(SOURCE.parent)
-    monkeypatch.setattr(sys, "argv", ["x", "--target", "cp311-x86_64-glibc2.36", "--cache", str(tmp_path), "--source", "node"])
+    monkeypatch.setattr(
+        sys, "argv", ["x", "--target", "cp311-x86_64-glibc2.36", "--cache", str(tmp_path), "--source", "node"]
+    )
     with pytest.raises(SystemExit, match="own wheel is not among"):
         builder.main()
-    assert [call[2] for call in asked if call[:2] == ("wheel", "--no-deps") and call[2] != "--require-hashes"] == [str(SOURCE)]
+    assert [call[2] for call in asked if call[:2] == ("wheel", "--no-deps") and call[2] != "--require-hashes"] == [
+        str(SOURCE)
+    ]
 
 
 PROBLEM = """  error: subprocess-exited-with-error
@@ -247,7 +266,8 @@ PROBLEM = """  error: subprocess-exited-with-error
   ERROR: Failed building wheel for pysyncobj
 ERROR: Failed to build one or more wheels
 """
-NO_INDEX = """WARNING: Retrying (Retry(total=0)) after connection broken by 'ConnectionError('Connection refused')': /simple/a/
+NO_INDEX = """WARNING: Retrying (Retry(total=0)) after connection broken by \
+'ConnectionError('Connection refused')': /simple/a/
 ERROR: Could not find a version that satisfies the requirement a==1 (from versions: none)
 ERROR: No matching distribution found for a==1
 """
@@ -281,7 +301,12 @@ def test_the_cause_of_a_pip_failure_is_extracted(builder: types.ModuleType, said
     ],
 )
 def test_bundled_wheels_are_used_while_they_match(
-    builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, server: str, pysyncobj: str, builds: list[str]
+    builder: types.ModuleType,
+    tmp_path: pathlib.Path,
+    monkeypatch: pytest.MonkeyPatch,
+    server: str,
+    pysyncobj: str,
+    builds: list[str],
 ) -> None:
     """An index that has only the locked wheels is enough for the artefact of `make dist`."""
     calls: list[str] = []
@@ -303,10 +328,16 @@ def test_bundled_wheels_are_used_while_they_match(
     assert len(list(tmp_path.glob("*.whl"))) == 2 - len(builds)
 
 
-def test_settings_of_pip_that_are_for_other_packages(builder: types.ModuleType, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_settings_of_pip_that_are_for_other_packages(
+    builder: types.ModuleType, monkeypatch: pytest.MonkeyPatch
+) -> None:
     for name in ("CONSTRAINT", "REQUIREMENT", "ONLY_BINARY", "TARGET", "INDEX_URL"):
         monkeypatch.setenv(f"PIP_{name}", "given")
-    found = {name: value for name, value in builder.surroundings().items() if name[4:] not in builder.INDEX and name.startswith("PIP_")}
+    found = {
+        name: value
+        for name, value in builder.surroundings().items()
+        if name[4:] not in builder.INDEX and name.startswith("PIP_")
+    }
     assert found == {"PIP_CONSTRAINT": os.devnull}
     assert builder.surroundings()["PIP_INDEX_URL"] == "given"
 

@@ -20,7 +20,11 @@ def test_the_role_inspects_a_host_with_spaces_in_paths(tmp_path: pathlib.Path) -
     (place / "ansible_collections" / "holdfast" / "raft").symlink_to(ROOT)
     (place / "python").symlink_to(sys.executable)
     role = {"name": "holdfast.raft.holdfast_node"}
-    play = {"hosts": "localhost", "gather_facts": False, "tasks": [{"name": "Look", "ansible.builtin.import_role": role}]}
+    play = {
+        "hosts": "localhost",
+        "gather_facts": False,
+        "tasks": [{"name": "Look", "ansible.builtin.import_role": role}],
+    }
     (place / "play.yml").write_text(json.dumps([play]))
     variables = {
         "ansible_python_interpreter": str(place / "python"),
@@ -33,7 +37,12 @@ def test_the_role_inspects_a_host_with_spaces_in_paths(tmp_path: pathlib.Path) -
     program = pathlib.Path(sys.executable).parent / "ansible-playbook"
     done = subprocess.run(
         [str(program), "-i", "localhost,", "-c", "local", "-e", json.dumps(variables), "play.yml"],
-        env={**os.environ, "ANSIBLE_COLLECTIONS_PATH": str(place), "ANSIBLE_HOME": str(tmp_path / "home"), "ANSIBLE_NOCOLOR": "1"},
+        env={
+            **os.environ,
+            "ANSIBLE_COLLECTIONS_PATH": str(place),
+            "ANSIBLE_HOME": str(tmp_path / "home"),
+            "ANSIBLE_NOCOLOR": "1",
+        },
         cwd=place,
         capture_output=True,
         text=True,

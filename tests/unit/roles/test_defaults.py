@@ -17,11 +17,16 @@ from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 
 @pytest.mark.parametrize("role", sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir()))
 def test_the_defaults_are_valid(role: str) -> None:
-    options = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"]["main"]["options"]
+    options = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"][
+        "main"
+    ]["options"]
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
     plain = {name: value for name, value in defaults.items() if name in options and "{{" not in str(value)}
     assert plain
-    known = {name: {key: about[key] for key in ("type", "elements", "choices") if key in about} for name, about in options.items()}
+    known = {
+        name: {key: about[key] for key in ("type", "elements", "choices") if key in about}
+        for name, about in options.items()
+    }
     assert ArgumentSpecValidator(known).validate(plain).error_messages == []
 
 
@@ -35,5 +40,9 @@ def test_an_empty_string_counts_as_unset(role: str, spec: dict[str, dict[str, t.
     for name, template in given.items():
         if spec[name]["type"] in ("str", "path"):
             assert re.search(r"\| default\(.*, true\) }}$", template), template
-        if template.endswith("| default(omit, true) }}") and (own := defaults.get(f"{role}_{name}")) and "{{" not in own:
+        if (
+            template.endswith("| default(omit, true) }}")
+            and (own := defaults.get(f"{role}_{name}"))
+            and "{{" not in own
+        ):
             assert spec[name].get("default") == own, name

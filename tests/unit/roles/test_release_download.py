@@ -48,15 +48,21 @@ def site(tmp_path, monkeypatch, signer):
     with contextlib.closing(Mirror(tmp_path)) as mirror:
         for product in publishers.PUBLISHERS:
             monkeypatch.setitem(
-                publishers.PUBLISHERS, product, publishers.Publisher(mirror.url, f"{mirror.url}/key.asc", signer.fingerprint)
+                publishers.PUBLISHERS,
+                product,
+                publishers.Publisher(mirror.url, f"{mirror.url}/key.asc", signer.fingerprint),
             )
         said = []
         monkeypatch.setenv("no_proxy", "127.0.0.1")
         monkeypatch.setattr(
-            download, "Display", lambda: types.SimpleNamespace(display=lambda text, stderr: said.append(text), warning=said.append)
+            download,
+            "Display",
+            lambda: types.SimpleNamespace(display=lambda text, stderr: said.append(text), warning=said.append),
         )
         publish()
-        yield types.SimpleNamespace(mirror=mirror, publish=publish, fetch=fetch, said=said, key=str(tmp_path / "key.asc"))
+        yield types.SimpleNamespace(
+            mirror=mirror, publish=publish, fetch=fetch, said=said, key=str(tmp_path / "key.asc")
+        )
 
 
 @pytest.mark.parametrize(
@@ -70,7 +76,11 @@ def site(tmp_path, monkeypatch, signer):
 def test_each_layout_is_found_by_version_and_by_url(site, release, processor, archive, signature):
     site.publish(f"copy/{archive}", signature)
     site.publish(archive, signature)
-    assert site.fetch(release, processor).read_bytes() == site.fetch(f"{site.mirror.url}/copy/{archive}").read_bytes() == CONTENT
+    assert (
+        site.fetch(release, processor).read_bytes()
+        == site.fetch(f"{site.mirror.url}/copy/{archive}").read_bytes()
+        == CONTENT
+    )
 
 
 def test_all_hosts_share_one_download_until_the_cached_file_changes(site, monkeypatch):
@@ -133,7 +143,10 @@ def test_the_signed_files_of_another_version_do_not_count(site, tmp_path):
 def test_only_a_literal_checksum_replaces_the_signature(site, tmp_path):
     (tmp_path / "v2.6.2" / SIGNATURE).unlink()
     assert site.fetch(checksum=LITERAL).read_bytes() == CONTENT
-    for checksum, message in ((f"sha256:{'0' * 64}", "checksum of"), (f"sha256:{site.mirror.url}/v2.6.2/checksums.txt", "gpgsig cannot")):
+    for checksum, message in (
+        (f"sha256:{'0' * 64}", "checksum of"),
+        (f"sha256:{site.mirror.url}/v2.6.2/checksums.txt", "gpgsig cannot"),
+    ):
         with pytest.raises(Refused, match=message):
             site.fetch(checksum=checksum)
 
@@ -148,21 +161,40 @@ def test_the_password_of_a_mirror_is_sent_only_there_and_never_shown(site):
 
 
 @pytest.mark.parametrize(
-    "release", ["openbao", "2.6.2", "openbao 2.6", "vault latest", "openbao-2.6.2", "openbao2.6.2", "vault 2.0.1+ent", "consul 1.2.3"]
+    "release",
+    [
+        "openbao",
+        "2.6.2",
+        "openbao 2.6",
+        "vault latest",
+        "openbao-2.6.2",
+        "openbao2.6.2",
+        "vault 2.0.1+ent",
+        "consul 1.2.3",
+    ],
 )
 def test_an_incomplete_version_is_refused(release):
     with pytest.raises(Refused, match="the product and its whole version"):
         download.is_download(release)
 
 
-@pytest.mark.parametrize("release", ["auto", "vault_2.0.1_linux_amd64.zip", "/srv/vault 2.0.1", "holdfast-node-0.3.0-1234abcd.tar"])
+@pytest.mark.parametrize(
+    "release", ["auto", "vault_2.0.1_linux_amd64.zip", "/srv/vault 2.0.1", "holdfast-node-0.3.0-1234abcd.tar"]
+)
 def test_a_path_stays_a_path(release):
     assert not download.is_download(release)
 
 
 def test_the_drill_downloads_only_a_new_version(site, tmp_path, signer):
     signer.publish(packed(tmp_path / ARCHIVE, {"bao": program(processor=62)}), SIGNATURE)
-    options = {"package": "openbao 2.6.2", "package_checksum": "", "extras": [], "archive_cache": str(tmp_path / "cache")}
+    options = {
+        "package": "openbao 2.6.2",
+        "package_checksum": "",
+        "extras": [],
+        "archive_cache": str(tmp_path / "cache"),
+    }
     server = {"product": "OpenBao", "version": "2.6.2", "installation": "", "processor": "x86_64", "target": ""}
     assert (_drill_inputs.new_version(options, server, RunVariables({})), site.mirror.requests) == (("", []), [])
-    assert _drill_inputs.new_version(options, {**server, "version": "2.6.1"}, RunVariables({}))[0].endswith("_linux_amd64.tar.gz")
+    assert _drill_inputs.new_version(options, {**server, "version": "2.6.1"}, RunVariables({}))[0].endswith(
+        "_linux_amd64.tar.gz"
+    )

@@ -142,10 +142,21 @@ def test_directories_owned_by_the_servers_account_are_refused(supervised: Superv
     """That account could otherwise make the supervisor run, write or chown arbitrary files."""
     nobody = pwd.getpwnam("nobody").pw_uid
     command = (sys.executable, "-c", "pass")
-    arguments = [sys.executable, "-I", str(SUPERVISE), "start", "--run", str(supervised.run_dir), "--log", str(supervised.log)]
+    arguments = [
+        sys.executable,
+        "-I",
+        str(SUPERVISE),
+        "start",
+        "--run",
+        str(supervised.run_dir),
+        "--log",
+        str(supervised.log),
+    ]
     for directory in (supervised.run_dir, supervised.log.parent):
         os.chown(directory, nobody, -1)
-        done = subprocess.run([*arguments, "--user", "nobody", "--", *command], capture_output=True, text=True, timeout=60, check=False)
+        done = subprocess.run(
+            [*arguments, "--user", "nobody", "--", *command], capture_output=True, text=True, timeout=60, check=False
+        )
         os.chown(directory, 0, -1)
         assert f"{directory} belongs to nobody" in done.stderr
 
@@ -174,7 +185,8 @@ if len(sys.argv) > 2:
     print("up", flush=True)
     sys.stdin.read()
 else:
-    with subprocess.Popen([sys.executable, __file__, sys.argv[1], "other"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
+    with subprocess.Popen([sys.executable, __file__, sys.argv[1], "other"],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
         other.stdout.readline()
         socket.create_connection(("127.0.0.1", int(sys.argv[1])), timeout=5).close()
         time.sleep(0.5)

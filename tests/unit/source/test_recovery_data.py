@@ -31,11 +31,16 @@ SEGMENT_BYTES = 4096
 def membership(size: int) -> raft.Configuration:
     """Return `size` voters and a non-voter. Their addresses have no valid port, so nothing connects to them."""
     roles = [raft.Role.VOTER] * size + [raft.Role.NON_VOTER]
-    return raft.Configuration("cluster", tuple(raft.Member(f"n{number}", f"n{number}:none", role) for number, role in enumerate(roles, 1)))
+    return raft.Configuration(
+        "cluster", tuple(raft.Member(f"n{number}", f"n{number}:none", role) for number, role in enumerate(roles, 1))
+    )
 
 
 def write_log(data: pathlib.Path, seed: int = 0, size: int = 0) -> None:
-    """Write a log with truncations, snapshots and changes of the membership. With `size`, it ends with that many voters."""
+    """Write a log with truncations, snapshots and changes of the membership.
+
+    With `size`, it ends with that many voters.
+    """
     (data / "raft").mkdir(parents=True)
     chance, disk = random.Random(seed), FileDisk(data / "raft")
     entries = [raft.Entry(bytes([raft.MEMBERSHIP]) + membership(3).pack(), 2, 1)]
@@ -53,11 +58,17 @@ def write_log(data: pathlib.Path, seed: int = 0, size: int = 0) -> None:
             entries = [raft.Entry(b"", index, last.term)]
         else:
             change = bytes([raft.MEMBERSHIP]) + membership(chance.randint(1, 5)).pack()
-            entries.append(raft.Entry(change if action == "change" else bytes(600), last.index + 1, last.term + chance.randint(0, 1)))
+            entries.append(
+                raft.Entry(
+                    change if action == "change" else bytes(600), last.index + 1, last.term + chance.randint(0, 1)
+                )
+            )
             log.entry(entries[-1])
         log.write(log.take())
     if size:
-        log.entry(raft.Entry(bytes([raft.MEMBERSHIP]) + membership(size).pack(), entries[-1].index + 1, entries[-1].term))
+        log.entry(
+            raft.Entry(bytes([raft.MEMBERSHIP]) + membership(size).pack(), entries[-1].index + 1, entries[-1].term)
+        )
     log.meta(entries[-1].term, None)
     if seed % 4 == 1:
         log.mark_removed()
@@ -77,7 +88,11 @@ def as_the_server_reads(data: pathlib.Path) -> RaftLog:
 
 
 def contents(data: pathlib.Path) -> dict[str, bytes]:
-    return {str(path.relative_to(data)): path.read_bytes() for name in ("raft", "identity") for path in (data / name).glob("*")}
+    return {
+        str(path.relative_to(data)): path.read_bytes()
+        for name in ("raft", "identity")
+        for path in (data / name).glob("*")
+    }
 
 
 @pytest.fixture
@@ -90,7 +105,9 @@ def data(tmp_path: pathlib.Path) -> pathlib.Path:
     return found
 
 
-@pytest.mark.parametrize("value", [0, -1, -33, 200, 2**40, -(2**40), None, True, b"x" * 300, [1] * 20, {b"a": [b"x" * 70000]}])
+@pytest.mark.parametrize(
+    "value", [0, -1, -33, 200, 2**40, -(2**40), None, True, b"x" * 300, [1] * 20, {b"a": [b"x" * 70000]}]
+)
 def test_messagepack_is_decoded(value: t.Any) -> None:
     assert [encoding.unpack(msgpack.packb(value, use_bin_type=binary)) for binary in (True, False)] == [value, value]
 
@@ -141,7 +158,9 @@ def test_an_interrupted_copy_or_move_loses_nothing(
             (place / "raft").symlink_to((place / "raft").rename(tmp_path / f"disk{limit}"))
         found, calls = directory.DataDirectory(str(place)), itertools.count()
 
-        def mortal(function: t.Callable[..., t.Any], calls: t.Iterator[int] = calls, limit: int = limit) -> t.Callable[..., t.Any]:
+        def mortal(
+            function: t.Callable[..., t.Any], calls: t.Iterator[int] = calls, limit: int = limit
+        ) -> t.Callable[..., t.Any]:
             def call(*arguments: t.Any, **options: t.Any) -> t.Any:
                 if next(calls) == limit:
                     raise Killed
@@ -190,7 +209,8 @@ def module(data: pathlib.Path, tmp_path: pathlib.Path) -> t.Callable[..., dict[s
     """Provide raft_data for a stopped server under the supervisor."""
     (tmp_path / "etc" / "default").mkdir(parents=True)
     (tmp_path / "etc" / "default" / "holdfast.hcl").write_text(
-        f'{config.MANAGED}\ncluster_name = "holdfast"\ncluster_addr = "https://127.0.0.1:1"\napi_addr = "https://127.0.0.1:2"\n'
+        f'{config.MANAGED}\ncluster_name = "holdfast"\ncluster_addr = "https://127.0.0.1:1"\n'
+        'api_addr = "https://127.0.0.1:2"\n'
         f'storage "raft" {{\n  path = "{data}"\n  node_id = "n1"\n}}\nlistener "tcp" {{\n  tls_disable = true\n}}\n'
     )
     (tmp_path / "opt" / "current").mkdir(parents=True)
@@ -200,7 +220,9 @@ def module(data: pathlib.Path, tmp_path: pathlib.Path) -> t.Callable[..., dict[s
     return lambda check=False, **options: run_module(raft_data.main, {"location": location, **options}, check)
 
 
-def test_the_module_moves_data_once_and_not_in_check_mode(module: t.Callable[..., dict[str, t.Any]], data: pathlib.Path) -> None:
+def test_the_module_moves_data_once_and_not_in_check_mode(
+    module: t.Callable[..., dict[str, t.Any]], data: pathlib.Path
+) -> None:
     original, predicted = contents(data), module(state="moved", check=True)
     assert (predicted["changed"], predicted["diff"]["after"], contents(data)) == (True, {"state": "moved"}, original)
     assert (predicted["last_term"], predicted["last_index"]) == as_the_server_reads(data).position
@@ -216,14 +238,22 @@ def test_the_module_refuses_to_recover_without_a_copy(module: t.Callable[..., di
 
 
 @pytest.mark.parametrize("state", ["copied", "moved", "recovered"])
-def test_the_module_leaves_a_running_servers_data_alone(module: t.Callable[..., t.Any], tmp_path: pathlib.Path, state: str) -> None:
+def test_the_module_leaves_a_running_servers_data_alone(
+    module: t.Callable[..., t.Any], tmp_path: pathlib.Path, state: str
+) -> None:
     (tmp_path / "run" / "default").mkdir(parents=True)
     (tmp_path / "run" / "default" / "state.json").write_text(json.dumps({"supervisor": os.getpid()}))
     with pytest.raises(ModuleFailed, match="the server is running"):
         module(state=state, node_id="n1", address="127.0.0.1:1")
 
 
-def test_the_module_reports_damage_without_failing(module: t.Callable[..., dict[str, t.Any]], data: pathlib.Path) -> None:
+def test_the_module_reports_damage_without_failing(
+    module: t.Callable[..., dict[str, t.Any]], data: pathlib.Path
+) -> None:
     (data / "raft" / "newest").write_bytes(bytes(8192))
     found = module()
-    assert (found["changed"], found["members"], found["damage"]) == (False, [], f"{data}/raft/newest is damaged: it has no valid record")
+    assert (found["changed"], found["members"], found["damage"]) == (
+        False,
+        [],
+        f"{data}/raft/newest is damaged: it has no valid record",
+    )

@@ -17,13 +17,24 @@ POSSESSIVE_GROUP = re.compile(r"(?<![\\(])\)(?:[*+?]|\{[\d,]+\})\+")
 
 def possessive_groups(source: str) -> list[int]:
     """Return the line numbers of string literals with a possessive quantifier on a group."""
-    literals = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Constant) and isinstance(node.value, (str, bytes))]
+    literals = [
+        node
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.Constant) and isinstance(node.value, (str, bytes))
+    ]
     return [node.lineno for node in literals if POSSESSIVE_GROUP.search(str(node.value))]
 
 
 @pytest.mark.parametrize(
     ("literal", "lines"),
-    [("r'(?:ab)*+'", [1]), ("rb'(a)++'", [1]), ("f'({x}){{1,2}}+'", [1]), ("r'[ab]*+'", []), (r"r'\)*+'", []), ("r'(ab)*'", [])],
+    [
+        ("r'(?:ab)*+'", [1]),
+        ("rb'(a)++'", [1]),
+        ("f'({x}){{1,2}}+'", [1]),
+        ("r'[ab]*+'", []),
+        (r"r'\)*+'", []),
+        ("r'(ab)*'", []),
+    ],
 )
 def test_possessive_groups_are_detected(literal: str, lines: list[int]) -> None:
     assert possessive_groups(literal) == lines

@@ -49,14 +49,26 @@ def content(artefact: pathlib.Path) -> dict[str, bytes]:
 def test_untracked_files_are_not_packed(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
     """For example, the README tells users to write an inventory, which may contain a token."""
     wheel = "roles/holdfast_node/files/holdfast-0.1.0-py3-none-any.whl"
-    for name in ("galaxy.yml", "README.md", "plugins/modules/a.py", wheel, "production.yml", "group_vars/all.yml", "docs/.page.swp"):
+    for name in (
+        "galaxy.yml",
+        "README.md",
+        "plugins/modules/a.py",
+        wheel,
+        "production.yml",
+        "group_vars/all.yml",
+        "docs/.page.swp",
+    ):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text((ROOT / name).read_text() if name == "galaxy.yml" else "a")
     (tmp_path / ".gitignore").write_text("*.whl\n")
     for command in (["init", "--quiet"], ["add", "galaxy.yml", "README.md", "plugins"]):
         subprocess.run(["git", *command], cwd=tmp_path, check=True)
     packed = content(build(tmp_path, tmp_path / "dist"))
-    assert {name for name in packed if name not in ("MANIFEST.json", "FILES.json")} == {"README.md", "plugins/modules/a.py", wheel}
+    assert {name for name in packed if name not in ("MANIFEST.json", "FILES.json")} == {
+        "README.md",
+        "plugins/modules/a.py",
+        wheel,
+    }
     assert "production.yml" in capsys.readouterr().err
 
 
@@ -80,7 +92,10 @@ def test_nothing_is_packed_that_only_a_checkout_can_use(packed: dict[str, bytes]
     files = {name for name in packed if "/" not in name}
     pages = {"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "CODE_OF_CONDUCT.md"}
     assert files <= pages | {"MANIFEST.json", "FILES.json", "REUSE.toml"}
-    assert [name for name in packed if name.startswith("inventories/")] == ["inventories/example.yml", "inventories/openbao.yml"]
+    assert [name for name in packed if name.startswith("inventories/")] == [
+        "inventories/example.yml",
+        "inventories/openbao.yml",
+    ]
 
 
 def test_the_server_source_is_packed_without_its_tests(packed: dict[str, bytes]) -> None:

@@ -94,6 +94,8 @@ def test_a_failed_part_does_not_stop_the_next(tmp_path: pathlib.Path) -> None:
     options = ("--only=load,snapshot", "--rounds=1", "--secrets=100", f"--program={program}")
     done = bench(tmp_path, *options, PATH=f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
     assert done.returncode == 1
-    assert [line.split(":")[0] for line in done.stdout.splitlines() if "FAILED" in line] == ["FAILED load"], done.stdout + done.stderr
+    assert [line.split(":")[0] for line in done.stdout.splitlines() if "FAILED" in line] == ["FAILED load"], (
+        done.stdout + done.stderr
+    )
     assert json.loads((tmp_path / "snapshot.json").read_text())["samples"]["snapshot MB"]["holdfast"][0] > 0.1
     assert list(tmp_path.glob("*.svg")) == []

@@ -50,7 +50,9 @@ class Clone:
         self.git("commit", "-m", "A commit")
 
     def parts(self) -> list[Part]:
-        commands = {name: ("sh", "-c", f"echo {name} >> .state/ran; exec {text}") for name, text in self.commands.items()}
+        commands = {
+            name: ("sh", "-c", f"echo {name} >> .state/ran; exec {text}") for name, text in self.commands.items()
+        }
         return [Part(f"sim/{name}", command, against=self.against) for name, command in commands.items()]
 
     def run(self, *arguments: str, status: int = 0) -> list[str]:
@@ -155,7 +157,11 @@ def test_a_part_does_not_count_if_an_edit_was_undone_meanwhile(clone):
 
 
 def test_a_pass_counts_only_for_the_same_product(clone):
-    for clone.against, ran in (("Vault v2.0.1", ["one", "two"]), ("OpenBao v2.6.2", ["one", "two"]), ("Vault v2.0.1", [])):
+    for clone.against, ran in (
+        ("Vault v2.0.1", ["one", "two"]),
+        ("OpenBao v2.6.2", ["one", "two"]),
+        ("Vault v2.0.1", []),
+    ):
         assert clone.run() == ran
 
 
@@ -195,7 +201,9 @@ def test_an_interrupted_run_cleans_up_and_is_continued(clone, number):
         f"parts.ROOT, parts.GATES = pathlib.Path({str(clone.root)!r}), {{'sim': lambda: {clone.parts()!r}}}\n"
         "runpy.run_module('tools.gates', run_name='__main__')"
     )
-    with subprocess.Popen([sys.executable, "-c", program], cwd=ROOT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as run:
+    with subprocess.Popen(
+        [sys.executable, "-c", program], cwd=ROOT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
+    ) as run:
         while not (clone.root / ".state" / "waiting").exists():
             assert run.poll() is None, run.stderr.read()
             time.sleep(0.02)
@@ -226,7 +234,11 @@ def test_a_part_is_stopped_if_the_interruption_comes_while_it_starts(clone, monk
 
 def test_parts_are_selected_by_name(clone):
     clone.commands = {"one-1": "true", "one-2": "true", "two": "true"}
-    assert [clone.run("--again", name) for name in ("sim/one-2", "sim/one", "sim")] == [["one-2"], ["one-1", "one-2"], [*clone.commands]]
+    assert [clone.run("--again", name) for name in ("sim/one-2", "sim/one", "sim")] == [
+        ["one-2"],
+        ["one-1", "one-2"],
+        [*clone.commands],
+    ]
     with pytest.raises(parts.CannotList, match=r"there is no gate sin; there are sim$"):
         clone.run("sin")
     with pytest.raises(parts.CannotList, match=r"there is no part sim/three; there are sim/one-1, sim/one-2, sim/two$"):
@@ -269,7 +281,10 @@ def test_a_part_includes_the_tests_that_prepare_its_cluster(monkeypatch, tmp_pat
         return {"test_ordered.py": ["of the gates"], "test_drill.py": ["of the gates"]}
 
     monkeypatch.setattr(parts, "collect", collect)
-    assert [part.command[len(parts.PYTEST) :] for part in parts.plays()] == [("of CI", "of the gates"), ("of the gates",)]
+    assert [part.command[len(parts.PYTEST) :] for part in parts.plays()] == [
+        ("of CI", "of the gates"),
+        ("of the gates",),
+    ]
     assert [inputs.environment(part).get("BAO_BIN") for part in parts.plays()] == [None, "bao"]
 
 

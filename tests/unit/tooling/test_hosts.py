@@ -26,7 +26,9 @@ def test_every_scenario_step_is_valid(name: str) -> None:
     assert scenario.load(name).steps
 
 
-def test_each_scenario_says_why_it_cannot_run(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_each_scenario_says_why_it_cannot_run(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr("os.getuid", lambda: 1000)
     assert program.main(["build", "replace"]) == 0
     *lines, last = capsys.readouterr().out.splitlines()
@@ -34,7 +36,9 @@ def test_each_scenario_says_why_it_cannot_run(monkeypatch: pytest.MonkeyPatch, c
     assert last == "0 passed, 0 failed, 2 skipped"
 
 
-def test_scenarios_are_skipped_without_a_debian_image(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_scenarios_are_skipped_without_a_debian_image(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     def none(_suite: str) -> pathlib.Path:
         raise images.NoImages("apt names no mirror")
 
@@ -100,7 +104,13 @@ def test_lost_and_unreadable_keys_are_reported() -> None:
 
 
 def test_a_restore_gives_exactly_the_state_of_its_snapshot() -> None:
-    found = ledger(("a", "n1", 0, 1), ("while-saving", "n1", 2, 3), ("b", "n2", 4, 5), ("while-restoring", "n2", 5, 7), ("c", "n1", 8, 9))
+    found = ledger(
+        ("a", "n1", 0, 1),
+        ("while-saving", "n1", 2, 3),
+        ("b", "n2", 4, 5),
+        ("while-restoring", "n2", 5, 7),
+        ("c", "n1", 8, 9),
+    )
     origin = (Span(2, 3), Span(6, 7))
     assert found.faults({"a", "c"}, 20, *origin) == []
     assert found.faults({"a", "while-saving", "while-restoring", "c"}, 20, *origin) == []
@@ -130,7 +140,9 @@ def test_the_last_poll_ends_before_the_next_step(detector: Detector, monkeypatch
     assert detector.ledger.away(since=0) == {"n1"}
 
 
-def test_an_error_while_polling_fails_the_scenario(detector: Detector, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+def test_an_error_while_polling_fails_the_scenario(
+    detector: Detector, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
+) -> None:
     failed = threading.Event()
     monkeypatch.setattr(threading, "excepthook", lambda _: failed.set())
     detector.login(tmp_path / "missing.json", tmp_path / "ca.pem")

@@ -15,9 +15,15 @@ MAKEFILE = pathlib.Path(__file__).resolve().parents[3] / "Makefile"
 
 def clean(checkout: pathlib.Path, *arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
     shutil.copy(MAKEFILE, checkout)
-    kept = {name: value for name, value in os.environ.items() if name != "HOLDFAST_STATE_DIR" and not name.startswith("MAKE")}
+    kept = {
+        name: value
+        for name, value in os.environ.items()
+        if name != "HOLDFAST_STATE_DIR" and not name.startswith("MAKE")
+    }
     command = ["make", "clean", *arguments]
-    return subprocess.run(command, cwd=checkout, env={**kept, **environment}, capture_output=True, text=True, check=False)
+    return subprocess.run(
+        command, cwd=checkout, env={**kept, **environment}, capture_output=True, text=True, check=False
+    )
 
 
 def running(state: pathlib.Path) -> pathlib.Path:

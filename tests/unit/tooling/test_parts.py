@@ -28,7 +28,9 @@ def run(place: pathlib.Path, *arguments: str, **variables: str) -> subprocess.Co
     (place / "Makefile").write_text(MAKEFILE)
     (place / "test_example.py").write_text("import pytest\ndef test_one(): pytest.skip('curl is not installed')\n")
     environment = {"PATH": os.environ["PATH"], "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", **variables}
-    return subprocess.run([sys.executable, PROGRAM, *arguments], cwd=place, env=environment, capture_output=True, text=True, check=False)
+    return subprocess.run(
+        [sys.executable, PROGRAM, *arguments], cwd=place, env=environment, capture_output=True, text=True, check=False
+    )
 
 
 @pytest.mark.parametrize(
@@ -70,4 +72,8 @@ def test_unlisted_skips_fail_the_run(tmp_path: pathlib.Path, allowed: str | None
 
 def test_a_missing_list_of_skips_is_refused_before_any_test(tmp_path: pathlib.Path) -> None:
     done = run(tmp_path, "good", ALLOWED_SKIPS="nowhere")
-    assert (done.returncode, done.stdout, done.stderr) == (1, "", "ALLOWED_SKIPS: cannot read nowhere: No such file or directory\n")
+    assert (done.returncode, done.stdout, done.stderr) == (
+        1,
+        "",
+        "ALLOWED_SKIPS: cannot read nowhere: No such file or directory\n",
+    )

@@ -24,13 +24,26 @@ report, clusters, delay = load("playbooks_report"), load("playbooks_cluster"), l
 
 
 def result(side: str, seconds: float, **fields: t.Any) -> t.Any:
-    defaults = {"transport": "ssh", "size": 3, "round": 1, "step": "build", "servers": 3, "lines": 10, "tasks": [{}] * 4}
+    defaults = {
+        "transport": "ssh",
+        "size": 3,
+        "round": 1,
+        "step": "build",
+        "servers": 3,
+        "lines": 10,
+        "tasks": [{}] * 4,
+    }
     return report.Result(side=side, seconds=seconds, **{**defaults, **fields})
 
 
 def test_a_base_is_shown_beside_the_checkout() -> None:
-    lines = report.medians([result("checkout", 6, lines=7, tasks=[{}]), result("base", 10), result("checkout", 3, step="clean")])
-    assert lines[0] == "| step | transport | servers | base, s | checkout, s | ratio | lines, base / checkout | tasks, base / checkout |"
+    lines = report.medians(
+        [result("checkout", 6, lines=7, tasks=[{}]), result("base", 10), result("checkout", 3, step="clean")]
+    )
+    assert lines[0] == (
+        "| step | transport | servers | base, s | checkout, s | ratio | lines, base / checkout | tasks, base / "
+        "checkout |"
+    )
     assert lines[2:] == [
         "| first build | ssh | 3 | 10.0 | 6.0 | 0.600 | 10 / 7 | 4 / 1 |",
         "| removal | ssh | 3 | - | 3.0 | - | - / 10 | - / 4 |",
@@ -52,12 +65,18 @@ def test_one_side_and_one_size_give_no_comparison() -> None:
 
 
 def test_growth_names_the_servers_that_took_part() -> None:
-    runs = [result("checkout", 10, step="restart", servers=5), result("checkout", 25, step="restart", size=9, servers=11, lines=20)]
+    runs = [
+        result("checkout", 10, step="restart", servers=5),
+        result("checkout", 25, step="restart", size=9, servers=11, lines=20),
+    ]
     assert report.growth(runs)[-1].endswith("| 5 to 11 | 2.50 | 2.00 | 1.00 |")
 
 
 def test_the_profile_accounts_for_the_whole_run() -> None:
-    tasks = [{"play": "P", "name": name, "seconds": seconds, "skipped": name == "b"} for name, seconds in (("a", 3), ("b", 1), ("a", 4))]
+    tasks = [
+        {"play": "P", "name": name, "seconds": seconds, "skipped": name == "b"}
+        for name, seconds in (("a", 3), ("b", 1), ("a", 4))
+    ]
     assert report.profile(result("base", 10, tasks=tasks))[2:] == [
         "| 7.00 | 2 | P: a |",
         "| 2.00 | - | (Ansible's start, exit and loading of plays) |",
@@ -65,7 +84,9 @@ def test_the_profile_accounts_for_the_whole_run() -> None:
     ]
 
 
-@pytest.mark.parametrize(("login", "connection", "installations"), [(None, "local", 1), ({"ansible_user": "me"}, "ssh", 11)])
+@pytest.mark.parametrize(
+    ("login", "connection", "installations"), [(None, "local", 1), ({"ansible_user": "me"}, "ssh", 11)]
+)
 def test_only_local_servers_share_an_installation(
     tmp_path: pathlib.Path, login: dict[str, str] | None, connection: str, installations: int
 ) -> None:
@@ -81,13 +102,19 @@ def test_the_controller_reaches_remote_hosts_only_through_the_delay(tmp_path: pa
     routes = {f"{front[0]}:{front[1]}": f"{back[0]}:{back[1]}" for front, back in cluster.routes(3, sshd).items()}
     for host in cluster.inventory(3)["all"]["children"]["holdfast"]["hosts"].values():
         assert routes.pop(f"{host['ansible_host']}:{host['ansible_port']}") == "127.0.0.1:2222"
-        assert routes.pop(host["holdfast_node_api_addr"].removeprefix("https://")) == host["holdfast_node_listen_address"]
+        assert (
+            routes.pop(host["holdfast_node_api_addr"].removeprefix("https://")) == host["holdfast_node_listen_address"]
+        )
     assert not routes
 
 
 @pytest.mark.parametrize(
     ("step", "changed", "after", "message"),
-    [("unchanged", 1, [1, 2], "changed something"), ("unchanged", 0, [1, 3], "changed something"), ("restart", 2, [3, 2], "1 of 2")],
+    [
+        ("unchanged", 1, [1, 2], "changed something"),
+        ("unchanged", 0, [1, 3], "changed something"),
+        ("restart", 2, [3, 2], "1 of 2"),
+    ],
 )
 def test_a_step_that_did_the_wrong_work_fails(step: str, changed: int, after: list[int], message: str) -> None:
     with pytest.raises(clusters.StepError, match=message):
@@ -100,7 +127,9 @@ def test_the_proxy_forwards_data_and_its_end_both_ways() -> None:
         reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         reserved.bind(("127.0.0.1", 0))
         front = reserved.getsockname()
-        with delay.delayed({front: server.getsockname()}, 0.01), socket.create_connection(front, 120) as client, server.accept()[0] as peer:
+        with delay.delayed({front: server.getsockname()}, 0.01), socket.create_connection(
+            front, 120
+        ) as client, server.accept()[0] as peer:
             peer.settimeout(120)
             for sender, receiver in ((client, peer), (peer, client)):
                 sender.sendall(b"data" * 1000)
@@ -109,8 +138,12 @@ def test_the_proxy_forwards_data_and_its_end_both_ways() -> None:
                     assert stream.read() == b"data" * 1000
 
 
-@pytest.mark.parametrize(("option", "message"), [("--steps=bild", "'bild' is not one of build,"), ("--sizes=3,0", "not a positive number")])
+@pytest.mark.parametrize(
+    ("option", "message"), [("--steps=bild", "'bild' is not one of build,"), ("--sizes=3,0", "not a positive number")]
+)
 def test_bad_options_are_refused(option: str, message: str) -> None:
-    done = subprocess.run([sys.executable, "-m", "bench.playbooks", option], cwd=ROOT, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-m", "bench.playbooks", option], cwd=ROOT, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 2
     assert message in done.stderr

@@ -25,7 +25,8 @@ class Plugin:
     def pytest_collection_finish(self, session):
         for item in session.items:
             print("promise:", item.get_closest_marker("promise").args[0])
-sys.exit(pytest.main(["--collect-only", "-qq", "-p", "no:cacheprovider", "-m", "promise and not gate", *sys.argv[1:]], [Plugin()]))
+sys.exit(pytest.main(["--collect-only", "-qq", "-p", "no:cacheprovider", "-m", "promise and not gate",
+                      *sys.argv[1:]], [Plugin()]))
 """
 
 
@@ -33,6 +34,8 @@ sys.exit(pytest.main(["--collect-only", "-qq", "-p", "no:cacheprovider", "-m", "
 def test_ci_selects_a_test_of_each_promise():
     files = [path for path in ROOT.glob("tests/playbooks/test_*.py") if "mark.promise" in path.read_text()]
     environment = {**os.environ, "BAO_BIN": "vault"}
-    done = subprocess.run([sys.executable, "-c", COLLECT, *files], cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-c", COLLECT, *files], cwd=ROOT, env=environment, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stdout
     assert set(re.findall(r"(?m)^promise: (.+)$", done.stdout)) == PROMISES

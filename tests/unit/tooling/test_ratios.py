@@ -20,7 +20,9 @@ def ratios() -> t.Any:
 
 def test_the_median_is_of_the_ratios_within_a_pair(ratios: t.Any) -> None:
     """The machine was slow for both versions during the second pair."""
-    lines = ratios.table({"read": [(1000.0, 900.0), (100.0, 110.0), (1000.0, 1000.0), (2000.0, 1600.0), (1000.0, 1300.0)], "write": []})
+    lines = ratios.table(
+        {"read": [(1000.0, 900.0), (100.0, 110.0), (1000.0, 1000.0), (2000.0, 1600.0), (1000.0, 1300.0)], "write": []}
+    )
     assert [cell.strip() for cell in lines[-1].strip("|").split("|")] == [
         "read",
         "1,000/s",
@@ -47,6 +49,8 @@ def test_outages_show_median_and_maximum(ratios: t.Any) -> None:
 
 
 def test_the_command_is_found() -> None:
-    done = subprocess.run([sys.executable, "-m", "bench.compare", "--help"], cwd=ROOT, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-m", "bench.compare", "--help"], cwd=ROOT, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stderr
     assert "--pairs" in done.stdout

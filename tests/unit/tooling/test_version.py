@@ -17,7 +17,9 @@ def test_all_files_declare_the_same_version() -> None:
 
 
 @pytest.mark.parametrize("place", version.PLACES)
-def test_a_file_with_another_version_is_reported(place: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_file_with_another_version_is_reported(
+    place: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     for name in version.PLACES:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)

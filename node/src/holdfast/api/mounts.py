@@ -144,7 +144,9 @@ async def _ui_read(core: HoldfastCore, request: Request) -> Response:
 _MOUNT = (
     Parameter(
         "type",
-        help="kv, kv-v2, pki, ssh or transit for a secrets engine; approle, userpass, jwt, oidc or kubernetes for auth.",
+        help=(
+            "kv, kv-v2, pki, ssh or transit for a secrets engine; approle, userpass, jwt, oidc or kubernetes for auth."
+        ),
     ),
     Parameter("description", help="A human-readable description."),
     Parameter("config", "map", "The mount's settings, the same as for tune."),

@@ -20,7 +20,10 @@ from holdfast.logical.response import ApiError, Operation, Response, unsupported
 from holdfast.storage.types import ABSENT, RaftMembership, Server
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
-_NO_DR = "dr_operation_token was ignored: this cluster is not a DR secondary, and the request was authorised by its X-Vault-Token"
+_NO_DR = (
+    "dr_operation_token was ignored: this cluster is not a DR secondary, and the request was authorised by its "
+    "X-Vault-Token"
+)
 
 
 def cluster_of(core: HoldfastCore) -> RaftMembership:

@@ -22,12 +22,12 @@ from holdfast.logical.response import ApiError, Operation, Response
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _DISABLE_SETTING = "disable_unauthed_rekey_endpoints"
 _OUTCOME_UNKNOWN_WARNING = (
-    "the leader changed while the rekey was being stored, so it is not yet known whether the new keys are valid: keep the "
-    "old keys too until a server has been unsealed with the new ones"
+    "the leader changed while the rekey was being stored, so it is not yet known whether the new keys are valid: keep "
+    "the old keys too until a server has been unsealed with the new ones"
 )
 _REPEAT_HINT = (
-    "if this was the last key that the rekey needed, it may have succeeded: keep the old keys, and repeat this request within "
-    "a day to get the new keys (at sys/rotate/last-response if every server is sealed)"
+    "if this was the last key that the rekey needed, it may have succeeded: keep the old keys, and repeat this request "
+    "within a day to get the new keys (at sys/rotate/last-response if every server is sealed)"
 )
 
 # The legacy endpoints respond without an envelope and always include every field.
@@ -141,8 +141,8 @@ class _RekeyHandlers:
         if made is None:
             raise ApiError(
                 400,
-                "this server is sealed, and knows of no rekey that was completed with this key and nonce in the last day: "
-                "unseal it first",
+                "this server is sealed, and knows of no rekey that was completed with this key and nonce in the last "
+                "day: unseal it first",
             )
         return self._made(made)
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The API paths of the released versions, by the data format with which they came.
 
-Whatever is not listed counts as new, so an upgrade reports a policy that reaches it (api/upgrade.py). Add the paths of a
-format here when the next format begins.
+Whatever is not listed counts as new, so an upgrade reports a policy that reaches it (api/upgrade.py). Add the paths of
+a format here when the next format begins.
 """
 
 from __future__ import annotations

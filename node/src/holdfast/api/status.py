@@ -52,7 +52,10 @@ def seal_status(core: HoldfastCore) -> dict[str, Any]:
 
 
 def _warnings(core: HoldfastCore) -> dict[str, Any]:
-    """Return a `warnings` field if auto-unseal is failing, or would fail after a restart. It is shown without a token."""
+    """Return a `warnings` field if auto-unseal is failing, or would fail after a restart.
+
+    It is shown without a token.
+    """
     if core.sealed():
         trouble = core.unsealer.trouble
         return {"warnings": [f"the server stays sealed and tries again: {trouble}"]} if trouble else {}

@@ -110,7 +110,7 @@ def route(others: Sequence[Route]) -> Route:
     return raft_route(
         "upgrade",
         {Operation.READ: partial(_read, others), Operation.UPDATE: _finish},
-        "Read the data format and the highest format that each server supports. A write finishes an upgrade, after which "
-        "rollback to versions without the new format is impossible.",
+        "Read the data format and the highest format that each server supports. A write finishes an upgrade, after "
+        "which rollback to versions without the new format is impossible.",
         Parameter("policies", "bool", "In a read, also list the policies that gain a right. This needs update too."),
     )

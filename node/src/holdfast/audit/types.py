@@ -21,7 +21,10 @@ class Sink(Protocol):
     """The output of an audit device. Its methods return immediately, and the operations are carried out in order."""
 
     def open(self) -> PendingWrite:
-        """Open the audit device's output. A temporary condition, such as a pipe without a reader, is not a failure yet."""
+        """Open the audit device's output.
+
+        A temporary condition, such as a pipe without a reader, is not a failure yet.
+        """
 
     def write(self, line: Sequence[bytes]) -> PendingWrite:
         """Append one audit log line, given in chunks, opening the output first if necessary."""

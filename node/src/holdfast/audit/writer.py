@@ -51,8 +51,8 @@ _Job = tuple[_Step, Sequence[bytes], PendingWrite]
 class _Batch:
     """Jobs for the writer thread.
 
-    The thread releases `finished` when it has set `failures`. If the event loop has taken `claim` by then, it has stopped
-    waiting, and the thread must wake it.
+    The thread releases `finished` when it has set `failures`. If the event loop has taken `claim` by then, it has
+    stopped waiting, and the thread must wake it.
     """
 
     __slots__ = ("claim", "failures", "finished", "jobs")

@@ -56,7 +56,8 @@ class Userpass(AuthMethod):
         self._writers = KeyedLock()  # Serialises the writes to each user.
         self._clients = (
             KeyedLock()
-            # Serialises logins by address, so that a client sending many at once delays others by only one password check.
+            # Serialises logins by address, so that a client sending many at once delays others by only one password
+            # check.
         )
 
     async def _user(self, name: str) -> Record | None:

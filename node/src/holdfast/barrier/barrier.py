@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The encryption barrier: layers above it see plaintext, and storage sees ciphertext (reference/formats.md: Barrier)."""
+"""The encryption barrier: layers above it see plaintext, and storage sees ciphertext (reference/formats.md:
+Barrier).
+"""
 
 from __future__ import annotations
 

@@ -307,7 +307,10 @@ class Client:
         raise click.exceptions.Exit(0)
 
     def _pool(self, proxy: str) -> urllib3.PoolManager:
-        """Return the connection pool for a proxy, or the direct one for "". Raise ClientError if the proxy is invalid."""
+        """Return the connection pool for a proxy, or the direct one for "".
+
+        Raise ClientError if the proxy is invalid.
+        """
         if proxy not in self._pools:
             self._pools[proxy] = _proxy_manager(proxy, self._options) if proxy else urllib3.PoolManager(**self._options)
         return self._pools[proxy]
@@ -335,7 +338,10 @@ class Client:
         ):  # A policy denial has a different message.
             reason += f"; the entity is disabled or deleted, or this server does not know the token {_where_token_is()}"
         elif "no handler for route" in reason and not path.startswith(("auth/", "sys/")):
-            reason = f"{reason.rstrip('.')}; to mount an engine there: holdfast secrets enable -path={path.partition('/')[0]} kv-v2"
+            reason = (
+                f"{reason.rstrip('.')}; to mount an engine there: holdfast secrets enable "
+                f"-path={path.partition('/')[0]} kv-v2"
+            )
         return ClientError(f"{method} {path} failed with status {status}: {reason}", status, errors, answer)
 
     def _headers(self, method: str, path: str, body: Any) -> dict[str, str]:

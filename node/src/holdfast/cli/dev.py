@@ -56,7 +56,10 @@ async def start_dev(core: HoldfastCore, root_token: str = "") -> dict[str, Any]:
 
 
 async def open_dev_server(core: HoldfastCore, api_addr: str, root_token: str, ca_cert: str = "") -> str:
-    """Initialize and unseal `core`. Return the text for the terminal, which includes the root token and the unseal key."""
+    """Initialize and unseal `core`.
+
+    Return the text for the terminal, which includes the root token and the unseal key.
+    """
     trust = f"    $ export BAO_CACERT='{ca_cert}'\n" if ca_cert else ""
     keys = await start_dev(core, root_token)
     return (

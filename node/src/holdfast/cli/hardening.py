@@ -29,8 +29,8 @@ def protect(disable_mlock: bool | None, logger: logging.Logger) -> str:
     except memory.MemoryLockError as error:
         if disable_mlock is False:
             raise NodeError(
-                f"the memory of keys cannot be locked ({error.strerror}), and disable_mlock = false asks for it: raise the limit "
-                "for locked memory (ulimit -l, LimitMEMLOCK in systemd), or leave disable_mlock out"
+                f"the memory of keys cannot be locked ({error.strerror}), and disable_mlock = false asks for it: raise "
+                "the limit for locked memory (ulimit -l, LimitMEMLOCK in systemd), or leave disable_mlock out"
             ) from None
         return f"keys may be swapped out: their memory cannot be locked ({error.strerror})"
     return "keys are never swapped out"

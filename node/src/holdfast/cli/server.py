@@ -31,8 +31,8 @@ _LEVELS = click.Choice(["trace", "debug", "info", "warn", "error"])
 def _no_recovery(_context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted:
         raise click.ClickException(
-            "there is no recovery mode. After quorum loss, run `holdfast operator raft recover` on a surviving "
-            "server, or restore the last snapshot into a new cluster: holdfast operator raft snapshot restore -force FILE"
+            "there is no recovery mode. After quorum loss, run `holdfast operator raft recover` on a surviving server, "
+            "or restore the last snapshot into a new cluster: holdfast operator raft snapshot restore -force FILE"
         )
 
 

@@ -40,5 +40,6 @@ def show_keys(text: str) -> None:
         stdio.discard_output()
         click.echo(text, err=True)
         raise click.ClickException(
-            f"cannot write the keys to standard output ({error.strerror}): save them from above, as there is no other copy"
+            f"cannot write the keys to standard output ({error.strerror}): save them from above, as there is no other "
+            "copy"
         ) from None

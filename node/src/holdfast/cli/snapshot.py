@@ -123,7 +123,10 @@ def _sync_directory(path: Path) -> None:
 
 
 def open_snapshot(file: Path) -> BinaryIO:
-    """Open a snapshot file. Input from a pipe is copied to a private temporary file, because it is read more than once."""
+    """Open a snapshot file.
+
+    Input from a pipe is copied to a private temporary file, because it is read more than once.
+    """
     try:
         source: BinaryIO = file.open("rb")
         if not source.seekable():

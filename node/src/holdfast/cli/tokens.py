@@ -101,7 +101,10 @@ def renew(client: Client, printer: Printer, token: str, accessor: bool, incremen
 @click.option(
     "--mode",
     type=click.Choice(["orphan", "path"]),
-    help="With orphan, the token's children stay valid. With path, TOKEN is a path, and all tokens issued there are revoked.",
+    help=(
+        "With orphan, the token's children stay valid. With path, TOKEN is a path, and all tokens issued there are "
+        "revoked."
+    ),
 )
 @client_command
 def revoke(client: Client, token: str, accessor: bool, own: bool, mode: str | None) -> None:

@@ -29,8 +29,14 @@ from holdfast.telemetry.rate_limit import RateLimitedLog
 _FAILED = "failed to join raft cluster: failed to get raft challenge"
 _NOT_ANSWERED = "failed to join raft cluster: failed to send answer to raft leader node"
 _NOT_COMPLETED = "failed to join raft cluster"
-_FORGED = "the leader's response was altered in transit, so this server did not join: check for a proxy between the two servers"
-_PLAIN = "the join uses plain http: secrets stay protected and tampering is detected, but https would also hide the addresses"
+_FORGED = (
+    "the leader's response was altered in transit, so this server did not join: check for a proxy between the two "
+    "servers"
+)
+_PLAIN = (
+    "the join uses plain http: secrets stay protected and tampering is detected, but https would also hide the "
+    "addresses"
+)
 _RETRY_DELAY_S = 2.0  # seconds between two rounds
 _MAX_TEXT = 8_000  # maximum length of the reasons in one log line, since remote servers supply them
 _ARRIVAL_WAIT_S = 2.0  # how long the caller waits for the cluster's data after the challenge is answered
@@ -88,7 +94,9 @@ class Joiner:
 
     @property
     def arriving(self) -> bool:
-        """Return whether this server is in the second phase of a join: answering the challenge or receiving the data."""
+        """Return whether this server is in the second phase of a join: answering the challenge or receiving the
+        data.
+        """
         return self._arrival is not None and not self._arrival.done()
 
     @property
@@ -224,7 +232,8 @@ class Joiner:
         if self.challenge is not None and self._entered():
             raise ApiError(
                 400,
-                f"unseal keys were entered here to join through {self.challenge.client.address}, and cannot be used for another "
+                f"unseal keys were entered here to join through {self.challenge.client.address}, and cannot be used "
+                "for another "
                 'join: first discard them by sending {"reset": true} to sys/unseal',
             )
 
@@ -244,7 +253,10 @@ class Joiner:
             self._loop = None
 
     def _forget_retried(self) -> None:
-        """Stop retrying the join that was requested through the API with `retry`. The `retry_join` stanzas stay active."""
+        """Stop retrying the join that was requested through the API with `retry`.
+
+        The `retry_join` stanzas stay active.
+        """
         self._retried = None
         if not self._stanzas:
             self._stop_loop()

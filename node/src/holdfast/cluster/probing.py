@@ -23,7 +23,10 @@ from holdfast.storage.types import RaftMembership
 
 _SEARCH_GRACE_S = 1.0  # seconds
 _MAX_CHALLENGE_AGE_S = 540.0  # age at which a challenge is replaced, because it is about to expire on the leader
-_CHANGED = "the leader's challenge does not match the join request: a proxy alters the messages, or the leader runs another version"
+_CHANGED = (
+    "the leader's challenge does not match the join request: a proxy alters the messages, or the leader runs another "
+    "version"
+)
 
 
 @dataclass(slots=True)
@@ -188,7 +191,10 @@ class _Round:
         for client in clients[:MAX_PARALLEL_SERVERS]:
             self._ask(client, params)
         if left_out := len(clients[MAX_PARALLEL_SERVERS:]):
-            reason = f"{left_out} more servers were found: only {MAX_PARALLEL_SERVERS} are asked at once, so make the search narrower"
+            reason = (
+                f"{left_out} more servers were found: only {MAX_PARALLEL_SERVERS} are asked at once, so make the "
+                "search narrower"
+            )
             self._failures.append(JoinFailure(SEARCH, reason, reason))
 
     def _ask(self, client: RemoteClient, params: JoinParams) -> None:

@@ -74,8 +74,8 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         storage = combine(block, storage, _storage(raw, "ha_storage", top, environ, warnings))
     if top.pop("disable_clustering", False) and storage.clustered:
         raise ConfigError(
-            f"{raw.where('disable_clustering')}: disable_clustering cannot be honoured: the servers of a cluster need their "
-            "cluster port; remove it"
+            f"{raw.where('disable_clustering')}: disable_clustering cannot be honoured: the servers of a cluster need "
+            "their cluster port; remove it"
         )
     defaults = {"max_request_duration": seconds} if (seconds := top.pop("default_max_request_duration", 0)) else {}
     listeners = tuple(

@@ -60,7 +60,8 @@ def with_certificates(config: Config) -> Config:
             chain = _certificates(Path(certificate).read_bytes())
             if anchors and chain and (missing := _missing_issuer(chain, anchors)):
                 warnings.append(
-                    f'{certificate} lacks the certificate of "{missing}", which must follow the server\'s own: clients and servers '
+                    f'{certificate} lacks the certificate of "{missing}", which must follow the server\'s own: clients '
+                    "and servers "
                     "that trust only the CA in leader_ca_cert_file do not accept it"
                 )
     return replace(config, warnings=(*config.warnings, *warnings))
@@ -85,7 +86,10 @@ def _reason(certificate: str, key: str) -> str:
     except (ValueError, TypeError, UnsupportedAlgorithm):
         return ""
     if True in fits:
-        return f'{certificate} begins with the certificate of "{_name(chain[0].subject)}", and the server\'s own must come first'
+        return (
+            f'{certificate} begins with the certificate of "{_name(chain[0].subject)}", and the server\'s own must '
+            "come first"
+        )
     return f"the key in {key} does not belong to a certificate in {certificate}" if chain else ""
 
 

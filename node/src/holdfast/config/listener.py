@@ -70,7 +70,8 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
     if found.get("max_request_size", 0) < 0:
         found["max_request_size"] = BODIES_LIMIT
         warnings.append(
-            f"{block.where('max_request_size')}: max_request_size cannot be unlimited; the limit is {BODIES_LIMIT} bytes"
+            f"{block.where('max_request_size')}: max_request_size cannot be unlimited; the limit is {BODIES_LIMIT} "
+            "bytes"
         )
     if found.get("tls_cipher_suites") == "" and block["tls_cipher_suites"]:
         found["tls_min_version"] = "tls13"  # Only TLS 1.3 suites are listed, which OpenSSL always offers.
@@ -146,7 +147,8 @@ def _custom_headers(block: Block, warnings: list[str]) -> Custom:
         for status in statuses:
             if not _STATUS.fullmatch(status):
                 raise ConfigError(
-                    f'{statuses.where(status)}: custom_response_headers: "{status}" is not a status; write default, 4xx or 404'
+                    f'{statuses.where(status)}: custom_response_headers: "{status}" is not a status; write default, '
+                    "4xx or 404"
                 )
             for headers in as_blocks(statuses, status):
                 found[status] = tuple(_headers(headers, warnings))

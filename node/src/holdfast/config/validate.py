@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that involve several settings, and the derivation of default addresses. This reads files but changes nothing."""
+"""Checks that involve several settings, and the derivation of default addresses.
+
+This reads files but changes nothing.
+"""
 
 from __future__ import annotations
 
@@ -44,8 +47,8 @@ def _check_seals(config: Config, source: str) -> None:
             for directory in config.storage.directories:
                 if file.resolve().is_relative_to(directory.resolve()):
                     raise ConfigError(
-                        f"{source}: the key of the seal, {file}, is in the data directory {directory}, so whoever copies the data "
-                        "could decrypt it: keep the key elsewhere"
+                        f"{source}: the key of the seal, {file}, is in the data directory {directory}, so whoever "
+                        "copies the data could decrypt it: keep the key elsewhere"
                     )
 
 

@@ -276,7 +276,9 @@ TABLE = (
 
 
 def check(move: Move, path: str, applies: Mapping[Difference, object], record: Record | None = None) -> str:
-    """Treat the object at an API path as the rows say whose value in `applies` is true. Call this only if it would move.
+    """Treat the object at an API path as the rows say whose value in `applies` is true.
+
+    Call this only if it would move.
 
     Return why the object cannot move, or "". In the second case, `record` gets the settings that keep its behaviour.
     """

@@ -107,8 +107,8 @@ def encode(salt: bytes, token: str, parent: str, entry: TokenEntry) -> dict[str,
         key, meta = lease_key(entry.path, name), entry.meta or {}
         # At a renewal, AppRole reads `role_name`, and JWT and Kubernetes read `role`.
         internal = {field: meta[field] for field in ("role_name", "role") if field in meta}
-        # The lease names no entity. A renewal sets the entity's external groups to those in the lease, and holdfast does
-        # not record which groups a login has reported.
+        # The lease names no entity. A renewal sets the entity's external groups to those in the lease, and holdfast
+        # does not record which groups a login has reported.
         records[key] = {
             "lease_id": key.removeprefix(LEASES),
             "client_token": token,

@@ -116,7 +116,10 @@ class Identity:
             stores.put(PREFIX + key, value)
 
     def write_foreign(self, stores: Stores, prefix: str, local: Collection[str]) -> None:
-        """Write the identity store of OpenBao or Vault below `prefix`. `local` has the accessors of the local mounts."""
+        """Write the identity store of OpenBao or Vault below `prefix`.
+
+        `local` has the accessors of the local mounts.
+        """
         members = defaultdict(list)
         for entity_id in self.entities:
             for group_id in self._parents[entity_id]:

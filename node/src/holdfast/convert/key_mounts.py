@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The steps that PKI, SSH and transit mounts share in a move to or from holdfast. Such a mount moves whole or not at all."""
+"""The steps that PKI, SSH and transit mounts share in a move to or from holdfast.
+
+Such a mount moves whole or not at all.
+"""
 
 from __future__ import annotations
 

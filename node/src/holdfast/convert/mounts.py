@@ -78,15 +78,16 @@ def _identity(move: Move, mount: MountEntry) -> None:
         return
     if same := listed(identity.same_names()):
         report.problems.append(
-            f"holdfast ignores case in names, and cannot tell these apart: {same}; rename, merge or delete one of each, "
-            "and save a new snapshot"
+            f"holdfast ignores case in names, and cannot tell these apart: {same}; rename, merge or delete one of "
+            "each, and save a new snapshot"
         )
     move.lost_groups = identity.empty_groups_without_alias()
     identity.write_own(stores)
     staying = {one.accessor for one in move.left_mounts.values()}
     if frozen := listed(one.name for one in identity.groups.values() if any(map(one.alias_at, staying))):
         report.notes.append(
-            f"No login will update the members of these external groups, because their auth method stays behind: {frozen}."
+            "No login will update the members of these external groups, because their auth method stays behind: "
+            f"{frozen}."
         )
     stores.drop(*(key for key in stores.unclaimed(mount.data) if _PLAIN_IDENTITY.match(key, len(mount.data))))
     if sum(stores.drop_below(mount.data + folder) for folder in _IDENTITY_TOKENS):

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The conversion of certificates, revocations and CRLs. holdfast derives its CRLs, and the other products store them."""
+"""The conversion of certificates, revocations and CRLs.
+
+holdfast derives its CRLs, and the other products store them.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +48,9 @@ def convert(draft: Draft, authority: Authority) -> None:
 
 
 def _sign(draft: Draft, authority: Authority, edition: crl.Edition, entries: list[crl.Entry]) -> Record:
-    """Add one CRL for all issuers with the same name and key to the draft, and return the record that lists the CRLs."""
+    """Add one CRL for all issuers with the same name and key to the draft, and return the record that lists the
+    CRLs.
+    """
     ids: dict[str, str] = {}
     for name, issuer in authority.issuers.items():
         if name in ids or not (signer := crl.signer_for(authority, issuer)):

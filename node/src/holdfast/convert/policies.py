@@ -117,7 +117,8 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
         granted = rule.permission.capabilities
         if move.outward:
             differs = "deny" in granted or rule.permission != Permission(granted)
-        else:  # A rule for a folder is written with a final slash, and a rule that differs in case names the same object.
+        else:
+            # A rule for a folder is written with a final slash, and a rule that differs in case names the same object.
             harmless = {"deny", "sudo", "scan", *(("list", "read") if "list" in granted else ())}
             same_object = path.removeprefix("/").removesuffix("*").lower() == rule.path.lower()
             differs = not same_object and not granted - harmless <= set(literal.capabilities(rule.path))
@@ -126,7 +127,10 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
 
 
 def _repeated_attribute(text: str) -> str:
-    """Return an attribute that a path block of an HCL policy sets twice, or "". Vault rejects that since version 1.21."""
+    """Return an attribute that a path block of an HCL policy sets twice, or "".
+
+    Vault rejects that since version 1.21.
+    """
     for _, body, _ in () if text.lstrip().startswith("{") else syntax.parse(text):
         if isinstance(body, syntax.Object):
             for name, count in Counter(keys[0] for keys, _, _ in body).items():

@@ -71,7 +71,8 @@ async def _convert(archive: BinaryIO, options: Options) -> Report:
         source, target = _product_of(old), options.target
         if source is target or (source, target) == (VAULT, OPENBAO):
             raise ConversionError(
-                f"this is a snapshot of {source.title}, which {target.title} reads without conversion; restore it as it is"
+                f"this is a snapshot of {source.title}, which {target.title} reads without conversion; restore it as "
+                "it is"
             )
         config = unlock.seal_config(old)
         given = options.credentials(source, config)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The conversion of SSH mounts to and from holdfast. It stores its CA as Vault does, and OpenBao makes an issuer of that."""
+"""The conversion of SSH mounts to and from holdfast.
+
+It stores its CA as Vault does, and OpenBao makes an issuer of that.
+"""
 
 from __future__ import annotations
 

@@ -155,7 +155,8 @@ def drop_unknown(move: Move) -> None:
         move.stores.drop(*keys)
         move.report.left_behind[name] = (
             f"This version of holdfast does not know the data at {listed(map(place_of, keys))}. It might hold a "
-            "restriction, which the new cluster would not enforce. Find out which feature stores it before you accept this."
+            "restriction, which the new cluster would not enforce. Find out which feature stores it before you accept "
+            "this."
         )
 
 

@@ -201,7 +201,8 @@ def _move_out(move: Move, salt: bytes) -> None:
     ids = [token_id(token, signing_key) for token in move.presented]
     presented = {salted_id(salt, token): token for token in ids}
     report.kept_tokens = []
-    # For each token, the ID of the parent for its children, and the earliest expiry of their ancestors that do not move.
+    # For each token, the ID of the parent for its children, and the earliest expiry of their ancestors that do not
+    # move.
     inherited: dict[str, tuple[str, float | None]] = {"": ("", None)}
     for token, _ in _parents_first(list(_read_own(move))):
         entry, (parent, deadline) = token.entry, inherited[token.entry.parent]

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Validation of `audit` blocks at startup and on reload. A broken block that took effect could make every request fail."""
+"""Validation of `audit` blocks at startup and on reload.
+
+A broken block that took effect could make every request fail.
+"""
 
 from __future__ import annotations
 

@@ -157,7 +157,9 @@ class HoldfastCore(ServingState):
         return self.cluster is not None and self.cluster.has_state() and not self._init_interrupted()
 
     def _init_interrupted(self) -> bool:
-        """Return whether init was interrupted after it formed the Raft cluster but before it stored the initial state."""
+        """Return whether init was interrupted after it formed the Raft cluster but before it stored the initial
+        state.
+        """
         cluster = self.cluster
         if cluster is None or not cluster.has_state() or self._removed:
             return False
@@ -287,7 +289,10 @@ class HoldfastCore(ServingState):
             await self._open(used, migrate=migrate)
 
     async def _open(self, used: Seal, *, migrate: bool = False) -> None:
-        """Unseal the server with the seal `used`. Raises ApiError or SealUnavailable, and the server then stays sealed."""
+        """Unseal the server with the seal `used`.
+
+        Raises ApiError or SealUnavailable, and the server then stays sealed.
+        """
         self._trouble = ""
         check_format(self.cluster, self.audit.settings)
         keyring = await open_keyring(self.storage, used)
@@ -379,7 +384,10 @@ class HoldfastCore(ServingState):
         return self._joiner.status() if self._joiner is not None else NOT_PENDING
 
     def keep_joining(self, candidates: Sequence[JoinParams]) -> None:
-        """Keep trying in the background to join one of `candidates` (`retry_join`). Call this when the process starts."""
+        """Keep trying in the background to join one of `candidates` (`retry_join`).
+
+        Call this when the process starts.
+        """
         if self._joiner is not None and candidates:
             self._joiner.keep_trying(candidates)
 

@@ -49,7 +49,8 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
     if others and await exceeds(others, MAX_COLLECTION_CHARS):
         raise ApiError(
             400,
-            f"the unrecognised fields are too long: a request may have at most {MAX_COLLECTION_CHARS} characters in them",
+            f"the unrecognised fields are too long: a request may have at most {MAX_COLLECTION_CHARS} characters in "
+            "them",
         )
 
 

@@ -26,15 +26,16 @@ from holdfast.snapshot.sealer import Check
 from holdfast.storage.types import StorageError
 
 _UNKNOWN = (
-    "the server could not check whether the restore changed the unseal keys or recovery keys: keep both the current keys and "
-    "those that were valid when the snapshot was saved"
+    "the server could not check whether the restore changed the unseal keys or recovery keys: keep both the current "
+    "keys and those that were valid when the snapshot was saved"
 )
 _MISSING_SEAL_KEY = (
     "a different seal key protects the snapshot: no server can be unsealed until it has that key (for the static seal, "
     "as previous_key)"
 )
 _EARLIER_SEAL_KEY = (
-    "an earlier key of the seal protects the snapshot: that key can decrypt new data until the leader has replaced it, which needs "
+    "an earlier key of the seal protects the snapshot: that key can decrypt new data until the leader has replaced it, "
+    "which needs "
     'every member. Look for "the root key is protected by its new key" in the log'
 )
 _FAILURES = (ApiError, BarrierError, SealError, StorageError)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The core's storage keys that need special treatment. The storage backend and the restore code get them as arguments."""
+"""The core's storage keys that need special treatment.
+
+The storage backend and the restore code get them as arguments.
+"""
 
 from __future__ import annotations
 

@@ -63,6 +63,6 @@ def require_format(cluster: RaftMembership | None, wanted: int, what: str) -> No
     if cluster is not None and cluster.format < wanted:
         raise ApiError(
             400,
-            f"{what} has to wait until the upgrade is finished, because earlier versions do not support it: when every server runs "
-            "the new version, run 'holdfast operator raft finish-upgrade'",
+            f"{what} has to wait until the upgrade is finished, because earlier versions do not support it: when "
+            "every server runs the new version, run 'holdfast operator raft finish-upgrade'",
         )

@@ -107,7 +107,8 @@ class Instances:
             raise DiscoveryError(_error_message(str(error.response.get("Error", {}).get("Code", "")))) from None
         except (NoCredentialsError, PartialCredentialsError):
             raise DiscoveryError(
-                "there are no AWS credentials here: give the instance a role, or give access_key_id and secret_access_key"
+                "there are no AWS credentials here: give the instance a role, or give access_key_id and "
+                "secret_access_key"
             ) from None
         except (ConnectionError, HTTPClientError) as error:
             where = self.endpoint or f"EC2 in the region {region}"
@@ -143,7 +144,10 @@ def _error_message(code: str) -> str:
     if code in ("UnauthorizedOperation", "AccessDenied"):
         return f"AWS refuses DescribeInstances ({code}): allow the account ec2:DescribeInstances"
     if code in _CREDENTIALS:
-        return f"AWS does not accept the credentials ({code}): check access_key_id, secret_access_key, session_token and the clock"
+        return (
+            f"AWS does not accept the credentials ({code}): check access_key_id, secret_access_key, session_token and "
+            "the clock"
+        )
     shown = code if re.fullmatch(r"[A-Za-z.]{1,64}", code) else "an error"
     return f"AWS responded with {shown} to DescribeInstances: check region, endpoint and tag_key"
 

@@ -104,7 +104,8 @@ class _Api:
         except urllib3.exceptions.SSLError as error:
             untrusted = any(isinstance(cause, ssl.SSLCertVerificationError) for cause in error.args)
             raise DiscoveryError(
-                f"the certificate of the Kubernetes API at {self._to.server} is not trusted: check the CA and the name in it"
+                f"the certificate of the Kubernetes API at {self._to.server} is not trusted: check the CA and the name "
+                "in it"
                 if untrusted
                 else f"the Kubernetes API at {self._to.server} closed the TLS connection: check the client certificate"
             ) from None
@@ -137,7 +138,10 @@ def _error_message(status: int, namespace: str) -> str:
     if status == 401:
         return "the Kubernetes API does not accept the credentials (401): check the token or the client certificate"
     if status == 403:
-        return f"the Kubernetes API refuses to list the pods of {namespace} (403): allow the account the verb list on pods there"
+        return (
+            f"the Kubernetes API refuses to list the pods of {namespace} (403): allow the account the verb list on "
+            "pods there"
+        )
     if status == 400:
         return "the Kubernetes API rejects the request (400): check label_selector and field_selector"
     return f"the Kubernetes API responded with {status} when asked for the pods of {namespace}"

@@ -103,7 +103,8 @@ class _File:
     def access(self, cluster: Mapping[str, Any], user: Mapping[str, Any]) -> Access:
         if "exec" in user or "auth-provider" in user:
             raise DiscoveryError(
-                f"{self.path} gets its credentials by running a program, which is not supported: use a token or a client certificate"
+                f"{self.path} gets its credentials by running a program, which is not supported: use a token or a "
+                "client certificate"
             )
         unknown = sorted(
             {key for key in cluster if key not in _CLUSTER_KEYS | _IGNORED_KEYS}
@@ -157,7 +158,9 @@ class _File:
         return Access(server, context, str(cluster.get("tls-server-name") or ""), token)
 
     def _pem(self, entry: Mapping[str, Any], key: str) -> str:
-        """Return the PEM text from the field `<key>-data` or from the file that `key` names, or "" if neither is set."""
+        """Return the PEM text from the field `<key>-data` or from the file that `key` names, or "" if neither is
+        set.
+        """
         data = entry.get(f"{key}-data")
         if data:
             try:

@@ -51,7 +51,10 @@ PROVIDERS: dict[str, Callable[[], Provider]] = {
 
 
 def provider(name: str) -> Provider:
-    """Return the provider with this name, or raise DiscoveryError. The first call imports it, which may take a second."""
+    """Return the provider with this name, or raise DiscoveryError.
+
+    The first call imports it, which may take a second.
+    """
     load = PROVIDERS.get(name)
     if load is not None:
         return load()

@@ -41,7 +41,8 @@ class Records:
             ) from None
         except (dns.exception.DNSException, OSError) as error:
             raise DiscoveryError(
-                f"the SRV record {self.name} cannot be resolved ({type(error).__name__}): check the DNS servers in /etc/resolv.conf"
+                f"the SRV record {self.name} cannot be resolved ({type(error).__name__}): check the DNS servers in "
+                "/etc/resolv.conf"
             ) from None
         records = sorted(answer, key=lambda record: (record.priority, -record.weight, record.target, record.port))
         if records and all(record.target == dns.name.root for record in records):

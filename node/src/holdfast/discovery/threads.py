@@ -35,7 +35,8 @@ async def in_thread(call: Callable[[Check], T], subject: str) -> T:
     free = _THREAD_SLOTS[configured.get()]
     if not free.acquire(blocking=False):
         raise DiscoveryError(
-            f"{subject} was not queried, because earlier searches are still running for auto_join: check the network of this server"
+            f"{subject} was not queried, because earlier searches are still running for auto_join: check the network "
+            "of this server"
         )
     loop = asyncio.get_running_loop()
     future: asyncio.Future[T] = loop.create_future()

@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from typing import Protocol
 
 configured: ContextVar[bool] = ContextVar("configured", default=False)
-"""True if the current search comes from the configuration, and False if it comes from an unauthenticated join request."""
+"""True if the current search comes from the configuration, and False for an unauthenticated join request."""
 
 
 class DiscoveryError(Exception):

@@ -1,2 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Secrets engines. Each accesses its mount's decrypted storage through a `View`, and is independent of tokens and HTTP."""
+"""Secrets engines.
+
+Each accesses its mount's decrypted storage through a `View`, and is independent of tokens and HTTP.
+"""

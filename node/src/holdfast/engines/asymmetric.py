@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""RSA, ECDSA and Ed25519 keys: their generation, their checks, and the threads for work that would block the event loop."""
+"""RSA, ECDSA and Ed25519 keys: their generation, their checks, and the threads for work that would block the event
+loop.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +51,10 @@ class Workers:
         self._waiting = 0
 
     async def run(self, work: Callable[[], T], gone: Callable[[], bool] = bool) -> T:
-        """Return the result of `work`, unless the client is `gone` by its turn. Raises ApiError 429 if too many wait."""
+        """Return the result of `work`, unless the client is `gone` by its turn.
+
+        Raises ApiError 429 if too many wait.
+        """
 
         def unless_gone() -> T:
             if gone():

@@ -38,7 +38,10 @@ class Kv(BackendType):
 
     @classmethod
     def needs_upgrade(cls, options: Mapping[str, str], changes: Mapping[str, str]) -> bool:
-        """Return whether `changes` turn version 1 into version 2. Raises ApiError 400 for any other change of version."""
+        """Return whether `changes` turn version 1 into version 2.
+
+        Raises ApiError 400 for any other change of version.
+        """
         version = options.get("version", "1")
         wanted = cls.parse(cls.kind, changes).get("version", version)
         if wanted < version:

@@ -240,7 +240,10 @@ class Metadata:
             raise ApiError(400, "check-and-set parameter did not match the current version")
 
     def add_version(self, config: Config, now: datetime) -> tuple[int, list[int]]:
-        """Record a new version. Return its number, and the numbers of the old versions whose data must now be deleted."""
+        """Record a new version.
+
+        Return its number, and the numbers of the old versions whose data must now be deleted.
+        """
         number = self.current_version + 1
         deletion = deletion_time(config, self, now)
         self.updated_time = timestamp(now)
@@ -257,7 +260,9 @@ class Metadata:
 
 @dataclass(slots=True)
 class Found:
-    """One version of a KV secret, as read from its metadata: its number, its record, and the secret's custom metadata."""
+    """One version of a KV secret, as read from its metadata: its number, its record, and the secret's custom
+    metadata.
+    """
 
     number: int
     version: Version

@@ -70,7 +70,10 @@ def _apart(entry: _Entry, after: _Entry | None) -> bool:
 
 
 def _block(entries: list[_Entry]) -> str:
-    """Format the body of a block. Adjacent one-line entries are aligned, and all others are separated by empty lines."""
+    """Format the body of a block.
+
+    Adjacent one-line entries are aligned, and all others are separated by empty lines.
+    """
     if not entries:
         return "{}"
     groups: list[list[_Entry]] = []

@@ -158,7 +158,8 @@ class Acceptor:
                 return
             if self._slots.taken >= self._slots.total:
                 self._warn(
-                    f"{self._slots.total} connections are open, which is the limit; idle ones are closed to admit new ones",
+                    f"{self._slots.total} connections are open, which is the limit; idle ones are closed to admit new "
+                    "ones",
                     "limit",
                 )
                 if not self._slots.make_room():
@@ -237,7 +238,9 @@ class Acceptor:
         return bool(longest)
 
     def _cancel(self, tasks: dict[asyncio.Task[None], Callable[[], None]], count: int) -> bool:
-        """Cancel up to `count` of the `tasks` that are still opening a connection, and return whether there were any."""
+        """Cancel up to `count` of the `tasks` that are still opening a connection, and return whether there were
+        any.
+        """
         found = list(islice((task for task in tasks if not task.done()), count))
         for task in found:
             tasks.pop(task)()

@@ -16,8 +16,9 @@ MAX_DEPTH = 100
 _ARRAY, _OBJECT, _NUMBER, _WORD, _STRING = 40, 88, 24, 17, 32  # estimated bytes for each value
 _CHUNK_BYTES = 32 * 1024  # bytes between strings that are counted at once
 STRING_CHUNK_BYTES = 256 * 1024  # bytes of a string that are counted at once
-# Matches the next part of a string's content, and never ends within an escape. Each repetition of the group costs memory, so their
-# number is limited. The group must not be possessive: Python 3.11.2 then keeps the start of an incomplete escape.
+# Matches the next part of a string's content, and never ends within an escape. Each repetition of the group costs
+# memory, so their number is limited. The group must not be possessive: Python 3.11.2 then keeps the start of an
+# incomplete escape.
 STRING = re.compile(rb'[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|[^u])[^"\\]*){0,4096}')
 _TO_SPACE = bytes.maketrans(b",:[]{}\t\n\r", b"         ")
 _NOT_BRACKETS = bytes(set(range(256)) - set(b"[]{}"))

@@ -204,7 +204,10 @@ class Exchange:
             self._write(reply)
 
     def refuse(self, error: ApiError, *headers: tuple[bytes, bytes]) -> None:
-        """Refuse an incomplete request and discard its body. The error is sent after the responses to earlier requests."""
+        """Refuse an incomplete request and discard its body.
+
+        The error is sent after the responses to earlier requests.
+        """
         if self.refused:
             return
         self._refusal = Reply(error.status)  # From now on the body is discarded.

@@ -19,7 +19,10 @@ _MAX_FRAMES = 30  # Only the last frames of a traceback are logged.
 
 
 def unexpected_error_log(logger: logging.Logger) -> RateLimitedLog:
-    """Return the log for unexpected errors. It is rate-limited, because a client may be able to trigger one repeatedly."""
+    """Return the log for unexpected errors.
+
+    It is rate-limited, because a client may be able to trigger one repeatedly.
+    """
     return RateLimitedLog(logger, burst=20, rate=0.2, level=logging.ERROR)
 
 

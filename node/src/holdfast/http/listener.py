@@ -19,7 +19,10 @@ _METRICS = ("disallow_metrics", "unauthenticated_metrics_access")
 
 @dataclass(frozen=True, slots=True)
 class Listener:
-    """A `listener "tcp"` block. Addresses are (host, port), times are in seconds (0: no limit), and sizes are in bytes."""
+    """A `listener "tcp"` block.
+
+    Addresses are (host, port), times are in seconds (0: no limit), and sizes are in bytes.
+    """
 
     address: tuple[str, int] = ("127.0.0.1", 8200)
     cluster_address: tuple[str, int] = ("127.0.0.1", 8201)
@@ -53,7 +56,9 @@ class Listener:
         return "http" if self.tls_disable else "https"
 
     def taking_up(self, other: Listener) -> Listener:
-        """Return a copy of this listener's settings, with those that can change without a restart taken from `other`."""
+        """Return a copy of this listener's settings, with those that can change without a restart taken from
+        `other`.
+        """
         return replace(self, **{name: getattr(other, name) for name in RELOADABLE})
 
     @property

@@ -170,7 +170,9 @@ class ApiProtocol(HttpToolsProtocol):
         self._take(data)
 
     def _take(self, data: bytes) -> None:
-        """Pass bytes to the HTTP parser, replacing the request methods LIST and SCAN, which it does not know, with GET."""
+        """Pass bytes to the HTTP parser, replacing the request methods LIST and SCAN, which it does not know, with
+        GET.
+        """
         if self._held:
             data, self._held = self._held + data, b""
         # No message can begin inside a body of known length, so large uploads are not searched.

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handling of X-Forwarded-For as in OpenBao: it determines the client's address, or causes the request to be refused."""
+"""Handling of X-Forwarded-For as in OpenBao: it determines the client's address, or causes the request to be
+refused.
+"""
 
 from __future__ import annotations
 
@@ -54,8 +56,8 @@ class Proxies:
         if self.hop_skips >= len(hops):
             raise ApiError(
                 400,
-                f"malformed x-forwarded-for configuration or request, hops to skip ({self.hop_skips}) would skip before "
-                f"earliest chain link (chain length {len(hops)})",
+                f"malformed x-forwarded-for configuration or request, hops to skip ({self.hop_skips}) would skip "
+                f"before earliest chain link (chain length {len(hops)})",
             )
         request.remote_addr = hops[-1 - self.hop_skips]
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An HTTP listener that uses uvicorn's protocol on our own event loop, with our own sockets, TLS and graceful shutdown."""
+"""An HTTP listener that uses uvicorn's protocol on our own event loop, with our own sockets, TLS and graceful
+shutdown.
+"""
 
 from __future__ import annotations
 

@@ -37,7 +37,10 @@ class JsonSyntaxError(ValueError):
 
 
 def decode(body: bytes) -> Steps:
-    """Return the value in `body`, yielding every few milliseconds. Raise JsonSyntaxError, or ValueError with a message."""
+    """Return the value in `body`, yielding every few milliseconds.
+
+    Raise JsonSyntaxError, or ValueError with a message.
+    """
     parser = _Parser(body)
     value = yield from parser.value()
     if parser.peek():

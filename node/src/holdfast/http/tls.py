@@ -89,7 +89,9 @@ def server_context(listener: Listener) -> ssl.SSLContext:
 
 _HINTS = {
     "UNSUPPORTED_PROTOCOL": 'it does not speak TLS 1.3; tls_min_version = "tls12" lets it in',
-    "PEER_DID_NOT_RETURN_A_CERTIFICATE": "it has sent no client certificate, which tls_require_and_verify_client_cert asks for",
+    "PEER_DID_NOT_RETURN_A_CERTIFICATE": (
+        "it has sent no client certificate, which tls_require_and_verify_client_cert asks for"
+    ),
     "HTTP_REQUEST": "it speaks plain HTTP; its address must begin with https://",
 }
 

@@ -170,7 +170,9 @@ def plain_duration(data: Mapping[str, Any], name: str) -> float:
 
 
 def check_length(parts: Sequence[Any], name: str) -> None:
-    """Raise ApiError 400 if a list has more than `MAX_LIST_ITEMS` items, because processing it would block the event loop."""
+    """Raise ApiError 400 if a list has more than `MAX_LIST_ITEMS` items, because processing it would block the event
+    loop.
+    """
     if len(parts) > MAX_LIST_ITEMS:
         raise invalid(name, f"'{name}' has more than {MAX_LIST_ITEMS} list items")
 

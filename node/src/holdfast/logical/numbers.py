@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""JSON encoding and decoding that preserves how numbers were written, and never accepts NaN or Infinity from clients."""
+"""JSON encoding and decoding that preserves how numbers were written, and never accepts NaN or Infinity from
+clients.
+"""
 
 from __future__ import annotations
 

@@ -13,7 +13,10 @@ _DEFAULT_TTL_S = 2_764_800.0  # 768 hours.
 
 @dataclass(slots=True)
 class TtlLimits:
-    """The `default_lease_ttl` and `max_lease_ttl` of the server or a mount. A reload or a tune changes them in place."""
+    """The `default_lease_ttl` and `max_lease_ttl` of the server or a mount.
+
+    A reload or a tune changes them in place.
+    """
 
     default: float = _DEFAULT_TTL_S
     longest: float = _DEFAULT_TTL_S

@@ -91,13 +91,17 @@ class TlsMaterial:
     prefix: str = field(default="leader_", compare=False)
 
     def context(self) -> ssl.SSLContext:
-        """Return a cached client context that verifies the server and needs TLS 1.2 or later. Raises TlsMaterialError."""
+        """Return a cached client context that verifies the server and needs TLS 1.2 or later.
+
+        Raises TlsMaterialError.
+        """
         try:
             return _context(self)
         except OSError as error:
             reason = error.strerror or type(error).__name__
             raise TlsMaterialError(
-                f"the certificates cannot be read, because no temporary file can be written to pass them to OpenSSL: {reason}"
+                "the certificates cannot be read, because no temporary file can be written to pass them to OpenSSL: "
+                f"{reason}"
             ) from None
 
     def _context(self) -> ssl.SSLContext:

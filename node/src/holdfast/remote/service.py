@@ -49,7 +49,10 @@ class Service:
         self._calls = asyncio.Semaphore(_MAX_CALLS)
 
     async def fetch(self, url: str, body: bytes | None, headers: Mapping[str, str]) -> tuple[int, bytes]:
-        """GET `url`, or POST `body` to it. Return the status and the body. Raises RemoteError if there is none in time."""
+        """GET `url`, or POST `body` to it.
+
+        Return the status and the body. Raises RemoteError if there is none in time.
+        """
         try:
             async with asyncio.timeout(_QUEUE_WAIT_S):
                 await self._calls.acquire()

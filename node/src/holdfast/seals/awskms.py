@@ -47,7 +47,9 @@ _UNSUPPORTED_SETTINGS = {
     "shared_creds_profile": "set AWS_PROFILE in the environment",
     "web_identity_token_file": "set AWS_WEB_IDENTITY_TOKEN_FILE in the environment",
     "role_session_name": "set AWS_ROLE_SESSION_NAME in the environment",
-    "role_arn": "name the role in a profile of AWS_CONFIG_FILE. AWS_ROLE_ARN counts only with AWS_WEB_IDENTITY_TOKEN_FILE",
+    "role_arn": (
+        "name the role in a profile of AWS_CONFIG_FILE. AWS_ROLE_ARN counts only with AWS_WEB_IDENTITY_TOKEN_FILE"
+    ),
     "key_not_required": "leave it out, since the seal always needs its key",
     "disallow_env_vars": "leave it out, and unset the environment variables that should be ignored",
 }
@@ -132,7 +134,10 @@ class AwsKms:
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
-        """Return whether the value was sealed with the KMS key now in use. An alias may have been moved to another key."""
+        """Return whether the value was sealed with the KMS key now in use.
+
+        An alias may have been moved to another key.
+        """
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 
     async def close(self) -> None:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""PGP encryption of key shares and root tokens, so that only their recipients can read them. It needs the `pgp` extra."""
+"""PGP encryption of key shares and root tokens, so that only their recipients can read them.
+
+It needs the `pgp` extra.
+"""
 
 from __future__ import annotations
 

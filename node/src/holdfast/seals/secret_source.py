@@ -39,7 +39,8 @@ class SecretSource:
             if path.startswith(form):
                 if not (folder := self.environ.get(CREDENTIALS)):
                     raise NoCredentials(
-                        f"{path} is a systemd credential: run the server as a service whose unit has LoadCredential= for it"
+                        f"{path} is a systemd credential: run the server as a service whose unit has LoadCredential= "
+                        "for it"
                     )
                 path = folder + path.removeprefix(form)
         return Path(path)

@@ -51,7 +51,10 @@ def check(block: Block) -> None:
 
 
 def encrypt(kek: Buffer, plaintext: Buffer, aad: bytes = b"") -> bytes:
-    """Encrypt `plaintext` with the 32-byte KEK. Return a BlobInfo that holds the 12-byte IV and the AES-256-GCM output."""
+    """Encrypt `plaintext` with the 32-byte KEK.
+
+    Return a BlobInfo that holds the 12-byte IV and the AES-256-GCM output.
+    """
     iv = secrets.token_bytes(_IV_SIZE)
     return blob.encode(iv + AESGCM(kek).encrypt(iv, plaintext, aad or None))
 

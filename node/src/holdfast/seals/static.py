@@ -107,7 +107,8 @@ class Static:
         key = self._keys.get(key_id)
         if key is None:
             raise WrongSealKey(
-                f"the value was sealed with the key {key_id}, which this server has neither as current_key nor as previous_key"
+                f"the value was sealed with the key {key_id}, which this server has neither as current_key nor as "
+                "previous_key"
             )
         try:
             return decrypt(key, sealed, aad)
@@ -222,6 +223,6 @@ def _weakness(source: Source) -> str:
     if not _PATH.fullmatch(text) or (len(text) != KEY_SIZE and any(65 <= letter <= 90 for letter in text)):
         return ""
     return (
-        f"{source.where} looks like a path, but the text itself would be the key, which is easy to guess. Write file://PATH. "
-        "If a cluster has this key already, move it to previous_key and give it a new current_key"
+        f"{source.where} looks like a path, but the text itself would be the key, which is easy to guess. Write "
+        "file://PATH. If a cluster has this key already, move it to previous_key and give it a new current_key"
     )

@@ -178,7 +178,9 @@ class Transit:
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
-        """Return whether the value was sealed with the latest version of the transit key, which may have been rotated."""
+        """Return whether the value was sealed with the latest version of the transit key, which may have been
+        rotated.
+        """
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 
     async def close(self) -> None:

@@ -106,7 +106,9 @@ class SealConfig:
     type: str = "shamir"
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the seal configuration as the JSON object that OpenBao stores and that `bootstrap/challenge` returns."""
+        """Return the seal configuration as the JSON object that OpenBao stores and that `bootstrap/challenge`
+        returns.
+        """
         return {
             "type": self.type,
             "secret_shares": self.shares,

@@ -191,7 +191,10 @@ class ArchiveReader:
         self._state_hash = hashlib.sha256()
 
     def feed(self, data: bytes) -> None:
-        """Decompress and parse the next chunk of the snapshot archive. Raises SnapshotError as soon as it is invalid."""
+        """Decompress and parse the next chunk of the snapshot archive.
+
+        Raises SnapshotError as soon as it is invalid.
+        """
         if data:
             self._fed = True
         while data:
@@ -255,7 +258,9 @@ class ArchiveReader:
             pass
 
     def _take_state(self, data: bytes) -> bytes:
-        """Consume the leading bytes of `data` that belong to the archive's state.bin, and return the remaining bytes."""
+        """Consume the leading bytes of `data` that belong to the archive's state.bin, and return the remaining
+        bytes.
+        """
         piece = data[: self._left]
         self._left -= len(piece)
         self._state_size += len(piece)

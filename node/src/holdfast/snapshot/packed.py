@@ -57,8 +57,8 @@ def as_saved(path: str, file: BinaryIO) -> BinaryIO:
         return file if layers == 1 else cast(BinaryIO, _Packed(file, layers))
     if name == "./" or os.path.basename(name) in _MEMBERS:
         raise SnapshotError(
-            "the snapshot was extracted and archived again with other paths; in the directory with its four files, run: "
-            f"tar -czf NEW {' '.join(_MEMBERS)}"
+            "the snapshot was extracted and archived again with other paths; in the directory with its four files, "
+            f"run: tar -czf NEW {' '.join(_MEMBERS)}"
         )
     raise SnapshotError(
         f"the file is a tar archive of {name!r}; if that is the snapshot, unpack it: tar -xf {quote(path)}"

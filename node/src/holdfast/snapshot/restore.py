@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Restoring a snapshot: spool and verify, check the seal, then have the cluster replace its state (architecture.md: restores)."""
+"""Restoring a snapshot: spool and verify, check the seal, then have the cluster replace its state (architecture.md:
+restores).
+"""
 
 from __future__ import annotations
 
@@ -28,12 +30,13 @@ _SYNC_EVERY = 4 * 1024 * 1024  # bytes; syncing gigabytes at once would delay th
 _FOREIGN = ("core/versions/", "core/wrapping/jwtkey")
 _FOREIGN_TABLES = frozenset(("core/mounts", "core/local-mounts", "core/auth", "core/local-auth"))
 FOREIGN = (
-    "the snapshot contains a state of OpenBao's or Vault's layout, which this server cannot serve; nothing was changed. "
-    "Convert it with 'holdfast operator raft snapshot convert IN OUT -to=holdfast', and restore the result"
+    "the snapshot contains a state of OpenBao's or Vault's layout, which this server cannot serve; nothing was "
+    "changed. Convert it with 'holdfast operator raft snapshot convert IN OUT -to=holdfast', and restore the result"
 )
 TOO_EARLY = (
-    "the snapshot has data that an earlier version would not enforce, such as auth methods, audit devices or token roles; "
-    "nothing was changed. When every server runs the new version, run 'holdfast operator raft finish-upgrade', and restore it then"
+    "the snapshot has data that an earlier version would not enforce, such as auth methods, audit devices or token "
+    "roles; nothing was changed. When every server runs the new version, run 'holdfast operator raft finish-upgrade', "
+    "and restore it then"
 )
 _GONE = "the upload was interrupted by the client or by the server that forwarded it; send the snapshot again"
 MISMATCH = (

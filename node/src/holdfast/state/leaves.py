@@ -160,7 +160,10 @@ class Leaves:
 
 
 class Frozen:
-    """A point-in-time view of the map. It yields sorted (key, (value, revision)) pairs and may be read from any thread."""
+    """A point-in-time view of the map.
+
+    It yields sorted (key, (value, revision)) pairs and may be read from any thread.
+    """
 
     def __init__(self, leaves: list[Leaf]) -> None:
         self._leaves: list[Leaf] | None = leaves

@@ -50,7 +50,10 @@ _GROUP_ERRORS = (
 
 
 class Table(Protocol):
-    """A table of keys and values in a database, sorted by code point. Any call may raise StorageError or Unavailable."""
+    """A table of keys and values in a database, sorted by code point.
+
+    Any call may raise StorageError or Unavailable.
+    """
 
     @property
     def longest_key(self) -> int:

@@ -37,7 +37,10 @@ class DataLock:
             raise InUse(f"the data directory {path} is in use by another holdfast process") from None
 
     def release(self) -> None:
-        """Unlock the directory. The lock file stays, because deleting it would race with a process that is locking it."""
+        """Unlock the directory.
+
+        The lock file stays, because deleting it would race with a process that is locking it.
+        """
         os.close(self._descriptor)
 
 

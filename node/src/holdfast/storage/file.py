@@ -97,7 +97,9 @@ class FileTable:
         """Do nothing, because a local directory never reverts to an earlier state."""
 
     async def confirm(self) -> None:
-        """Return at once, because the directory lock already guarantees that no other process writes to the database."""
+        """Return at once, because the directory lock already guarantees that no other process writes to the
+        database.
+        """
 
     async def room(self) -> float:
         """Return how many bytes of values may be written now. See `Table.room`."""
@@ -289,7 +291,9 @@ def read_single_server_state(path: Path) -> State | None:
 
 
 def set_aside(path: Path) -> None:
-    """Rename a single server's SQLite file with the suffix ".before-ha_storage", after its values have been migrated."""
+    """Rename a single server's SQLite file with the suffix ".before-ha_storage", after its values have been
+    migrated.
+    """
     (path / _FILE).rename(path / f"{_FILE}.before-ha_storage")
     release_reserve(path)
     sync(path)

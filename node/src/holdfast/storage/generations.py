@@ -97,8 +97,8 @@ class Generations:
                 refresh_listing(self._folder)
                 if self.latest() == name:
                     raise StorageError(
-                        f"the shared storage cannot be loaded: its change log {name.file(self._folder, 'log')} is missing; "
-                        "restore a copy of the directory"
+                        f"the shared storage cannot be loaded: its change log {name.file(self._folder, 'log')} is "
+                        "missing; restore a copy of the directory"
                     ) from None
             except files.StateFileError as error:
                 raise StorageError(f"{self._folder}: {error}; restore a copy of the directory") from None

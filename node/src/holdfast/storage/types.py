@@ -76,7 +76,10 @@ ABSENT: Final = Version(None)
 
 
 class Item(NamedTuple):
-    """A stored value and its version. It is a tuple because every read creates one, and a dataclass costs 3x as much."""
+    """A stored value and its version.
+
+    It is a tuple because every read creates one, and a dataclass costs 3x as much.
+    """
 
     value: bytes
     version: Version
@@ -497,7 +500,9 @@ class Backend(Storage, Protocol):
 
     @property
     def shared(self) -> bool:
-        """Return whether all servers access the values directly, so that Raft does not replicate them (`ha_storage`)."""
+        """Return whether all servers access the values directly, so that Raft does not replicate them
+        (`ha_storage`).
+        """
 
     async def reserve(self, cluster_id: str) -> None:
         """Reserve shared storage for the Raft cluster `cluster_id`, which is about to be formed.

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fuzz target for CSRs and node_ids. The result is a certificate for exactly that key and name, or a CertificateError."""
+"""Fuzz target for CSRs and node_ids.
+
+The result is a certificate for exactly that key and name, or a CertificateError.
+"""
 
 from __future__ import annotations
 

@@ -77,7 +77,10 @@ def _block(text: bytes) -> Encoded:
 
 
 def _x509() -> tuple[Encoded, Encoded, Encoded]:
-    """Return a CSR, a CA and a leaf. They are signed after a change, so that it gets past the check of the signature."""
+    """Return a CSR, a CA and a leaf.
+
+    They are signed after a change, so that it gets past the check of the signature.
+    """
     name = x509.Name.from_rfc4514_string("CN=a.example.com,UID=ada,O=a+OU=b,C=DE")
     names = [
         x509.DNSName("*.example.com"),

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fuzz target for configuration files. Any text parses or raises ConfigError, and parsed values survive a round trip."""
+"""Fuzz target for configuration files.
+
+Any text parses or raises ConfigError, and parsed values survive a round trip.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fuzz target for write-ahead log segments. Recovery succeeds or raises WalError, and a second recovery finds the same."""
+"""Fuzz target for write-ahead log segments.
+
+Recovery succeeds or raises WalError, and a second recovery finds the same.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mutants that differ from the code in one place: a piece of a function's source is replaced, and the result runs instead."""
+"""Mutants that differ from the code in one place: a piece of a function's source is replaced, and the result runs
+instead.
+"""
 
 from __future__ import annotations
 

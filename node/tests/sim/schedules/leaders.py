@@ -180,7 +180,9 @@ def restoring_leader(seed: int, rng: random.Random) -> World:
 
 
 def leases(seed: int, rng: random.Random) -> World:
-    """Hide later terms from a leader that serves lease reads, while another server campaigns or is asked to take over."""
+    """Hide later terms from a leader that serves lease reads, while another server campaigns or is asked to take
+    over.
+    """
     stage = Stage(seed, rng, 3, lease_reads=True)
     world, old = stage.world, stage.leader
     _near, far = stage.others(old.id)
@@ -260,7 +262,10 @@ def overwritten(seed: int, rng: random.Random) -> World:
 
 
 def cut_proposal(seed: int, rng: random.Random) -> World:
-    """Have a short-lived successor truncate a proposal from its leader's log. A server that still holds it then wins."""
+    """Have a short-lived successor truncate a proposal from its leader's log.
+
+    A server that still holds it then wins.
+    """
     stage = Stage(seed, rng, 5)
     world, old = stage.world, stage.leader
     keeper, rival, third, fourth = stage.others(old.id)

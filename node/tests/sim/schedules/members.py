@@ -186,7 +186,9 @@ def resigning(seed: int, rng: random.Random) -> World:
 
 
 def tended(seed: int, rng: random.Random) -> World:
-    """Run autopilot's cleanup with a minority of voters long dead, or with a majority dead before the leader notices."""
+    """Run autopilot's cleanup with a minority of voters long dead, or with a majority dead before the leader
+    notices.
+    """
     hasty = rng.random() < 0.4
     stage = Stage(seed, rng, rng.choice([4, 5] if hasty else [3, 4, 5]))
     world = stage.world

@@ -58,29 +58,54 @@ REFUSED: list[tuple[str, str, dict[str, Any], str]] = [
             ("unknown server_id", {"server_id": "nobody"}, "server nobody not found in raft configuration"),
         )
     ),
-    *((f"1.10 {name} no duration", AUTOPILOT, {name: "x"}, wrong(name, 'time: invalid duration "x"')) for name in DURATIONS),
-    *((f"1.10 {name} too long", AUTOPILOT, {name: "9" * 19 + "h"}, wrong(name, "time: invalid duration")) for name in DURATIONS),
+    *(
+        (f"1.10 {name} no duration", AUTOPILOT, {name: "x"}, wrong(name, 'time: invalid duration "x"'))
+        for name in DURATIONS
+    ),
+    *(
+        (f"1.10 {name} too long", AUTOPILOT, {name: "9" * 19 + "h"}, wrong(name, "time: invalid duration"))
+        for name in DURATIONS
+    ),
     *((f"1.10 {name} a list", AUTOPILOT, {name: []}, wrong(name, "time: invalid duration")) for name in DURATIONS),
-    *((f"1.10 {name} zero", AUTOPILOT, {name: "0s"}, f"{name} must be greater than zero; received: 0s") for name in DURATIONS),
-    *((f"1.10 {name} negative", AUTOPILOT, {name: -1}, f"{name} must be greater than zero; received: -1") for name in DURATIONS),
+    *(
+        (f"1.10 {name} zero", AUTOPILOT, {name: "0s"}, f"{name} must be greater than zero; received: 0s")
+        for name in DURATIONS
+    ),
+    *(
+        (f"1.10 {name} negative", AUTOPILOT, {name: -1}, f"{name} must be greater than zero; received: -1")
+        for name in DURATIONS
+    ),
     *((f"1.10 {name} a text", AUTOPILOT, {name: "x"}, no_number(name)) for name in NUMBERS),
     *((f"1.10 {name} a fraction", AUTOPILOT, {name: 1.5}, no_number(name)) for name in NUMBERS),
     *((f"1.10 {name} an object", AUTOPILOT, {name: {"a": 1}}, no_number(name)) for name in NUMBERS),
     *((f"1.10 {name} above 64 bits", AUTOPILOT, {name: 10**22}, no_number(name)) for name in NUMBERS),
-    *((f"1.10 {name} negative", AUTOPILOT, {name: -3}, f"{name} must not be negative; received: -3") for name in NUMBERS),
-    ("1.10 max_trailing_logs zero", AUTOPILOT, {"max_trailing_logs": 0}, "max_trailing_logs must be greater than zero; received: 0"),
+    *(
+        (f"1.10 {name} negative", AUTOPILOT, {name: -3}, f"{name} must not be negative; received: -3")
+        for name in NUMBERS
+    ),
+    (
+        "1.10 max_trailing_logs zero",
+        AUTOPILOT,
+        {"max_trailing_logs": 0},
+        ("max_trailing_logs must be greater than zero; received: 0"),
+    ),
     ("1.10 cleanup_dead_servers a text", AUTOPILOT, {"cleanup_dead_servers": "yes"}, "cannot be read as a boolean"),
     ("1.10 cleanup_dead_servers 5", AUTOPILOT, {"cleanup_dead_servers": 5}, "cannot be read as a boolean"),
     ("1.10 cleanup_dead_servers a list", AUTOPILOT, {"cleanup_dead_servers": []}, "cannot be read as a boolean"),
     ("1.10 cleanup without min_quorum", AUTOPILOT, {"cleanup_dead_servers": True}, QUORUM + "min_quorum: 0x0"),
-    ("1.10 cleanup with min_quorum 2", AUTOPILOT, {"cleanup_dead_servers": True, "min_quorum": 2}, QUORUM + "min_quorum: 0x2"),
+    (
+        "1.10 cleanup with min_quorum 2",
+        AUTOPILOT,
+        {"cleanup_dead_servers": True, "min_quorum": 2},
+        QUORUM + "min_quorum: 0x2",
+    ),
     (
         "1.10 cleanup after less than a minute",
         AUTOPILOT,
         {"cleanup_dead_servers": True, "min_quorum": 3, SILENT: 59},
         f"{SILENT} should not be set to less than 1m; received: 59",
     ),
-]  # fmt: skip
+]
 
 
 @pytest.mark.parametrize(("path", "body", "text"), [row[1:] for row in REFUSED], ids=[row[0] for row in REFUSED])

@@ -97,7 +97,8 @@ def test_a_check_of_a_configuration_starts_nothing(tmp_path: Path, capsys: Any) 
         return (
             f'storage "raft" {{\n  path = "{tmp_path}/data"\n  node_id = "n1"\n}}\napi_addr = "http://127.0.0.1:1"\n'
             + (
-                f'cluster_addr = "https://127.0.0.1:2"\nlistener "tcp" {{\n  address = "127.0.0.1:1"\n  {listener}\n}}\n'
+                f'cluster_addr = "https://127.0.0.1:2"\nlistener "tcp" {{\n  address = "127.0.0.1:1"\n  {listener}\n'
+                "}\n"
             )
         )
 

@@ -31,12 +31,24 @@ def test_the_proxy_is_chosen_from_the_environment(url: str, environ: dict[str, s
     assert proxy_for(url, environ) == proxy
 
 
-@pytest.mark.parametrize(("host", "exceptions", "direct"), [
-    ("vault.example", "other, example", True), ("vault.example", "vault.example:8200", True), ("vault.example", "ample", False),
-    ("vault.example", "vault.example:443", False), ("vault.example", ".vault.example", False), ("vault.example", "*.example", True),
-    ("10.1.2.3", "10.0.0.0/8", True), ("10.1.2.3", "192.168.0.0/16,10.1.2.4", False), ("10.1.2.3", "10.1.2.3:8200", True),
-    ("[fd00::1]", "fd00::/8", True), ("[fd00::1]", "[fd00::1]:8200", True), ("10.1.2.3", "2.3", False), ("a.b", "10.0.0.0/8", False),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("host", "exceptions", "direct"),
+    [
+        ("vault.example", "other, example", True),
+        ("vault.example", "vault.example:8200", True),
+        ("vault.example", "ample", False),
+        ("vault.example", "vault.example:443", False),
+        ("vault.example", ".vault.example", False),
+        ("vault.example", "*.example", True),
+        ("10.1.2.3", "10.0.0.0/8", True),
+        ("10.1.2.3", "192.168.0.0/16,10.1.2.4", False),
+        ("10.1.2.3", "10.1.2.3:8200", True),
+        ("[fd00::1]", "fd00::/8", True),
+        ("[fd00::1]", "[fd00::1]:8200", True),
+        ("10.1.2.3", "2.3", False),
+        ("a.b", "10.0.0.0/8", False),
+    ],
+)
 def test_no_proxy(host: str, exceptions: str, direct: bool) -> None:
     environ = {"HTTP_PROXY": "http://p:1", "no_proxy": exceptions}
     assert proxy_for(f"http://{host}:8200", environ) == ("" if direct else "http://p:1")

@@ -47,13 +47,42 @@ def test_values_are_formatted_as_in_go() -> None:
     assert go_text({"b": [1, None, "x"], "a": {"c": True}}) == "map[a:map[c:true] b:[1 <nil> x]]"
 
 
-@pytest.mark.parametrize("value", [
-    {"n": 1, "b": {"x": [], "y": {}, "z": None}, "a": [{"k": "v", "l": [1, [True, "yes"]]}, "https://127.0.0.1:8200"]},
-    ["1e3", "0x1f", "12:30", "2026-12-24", "0.5", "null", "~", "", " a", "a: b", "a #b", "- a", "a\nb\x7f\x85\u2028"],
-    ["é😀", "*a", "=", "a, b,", "24h0m0s", "1m", "a:b:1", "a:", "a-"],
-    {"address": "127.0.0.1:8201", "version": "0.2.0", "secret/": "x", "1": "key", "id": "3a4b6857-0ac6-449f-9200-121eb4251184"},
-    "alone", [], {},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "value",
+    [
+        {
+            "n": 1,
+            "b": {"x": [], "y": {}, "z": None},
+            "a": [{"k": "v", "l": [1, [True, "yes"]]}, "https://127.0.0.1:8200"],
+        },
+        [
+            "1e3",
+            "0x1f",
+            "12:30",
+            "2026-12-24",
+            "0.5",
+            "null",
+            "~",
+            "",
+            " a",
+            "a: b",
+            "a #b",
+            "- a",
+            "a\nb\x7f\x85\u2028",
+        ],
+        ["é😀", "*a", "=", "a, b,", "24h0m0s", "1m", "a:b:1", "a:", "a-"],
+        {
+            "address": "127.0.0.1:8201",
+            "version": "0.2.0",
+            "secret/": "x",
+            "1": "key",
+            "id": "3a4b6857-0ac6-449f-9200-121eb4251184",
+        },
+        "alone",
+        [],
+        {},
+    ],
+)
 def test_yaml_output_round_trips(value: Any) -> None:
     assert yaml.safe_load(yaml_text(value)) == value
 
@@ -72,9 +101,14 @@ def test_yaml_as_bao_lays_it_out() -> None:
 
 
 AUTH = {
-    "client_token": "s.x", "accessor": "acc", "lease_duration": 3600, "renewable": True, "token_policies": ["default", "p"],
-    "policies": ["default", "p"], "metadata": {"a": "b"},
-}  # fmt: skip
+    "client_token": "s.x",
+    "accessor": "acc",
+    "lease_duration": 3600,
+    "renewable": True,
+    "token_policies": ["default", "p"],
+    "policies": ["default", "p"],
+    "metadata": {"a": "b"},
+}
 
 
 def test_printing_a_response(capsys: Any) -> None:

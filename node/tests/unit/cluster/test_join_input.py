@@ -118,7 +118,10 @@ async def test_network_details_are_logged_but_not_returned(
 
 
 def _wrong(field: str, go: str, value: str) -> str:
-    return f"failed to decode JSON input: json: cannot unmarshal {value} into Go struct field JoinRequest.{field} of type {go}"
+    return (
+        f"failed to decode JSON input: json: cannot unmarshal {value} into Go struct field JoinRequest.{field} of type "
+        f"{go}"
+    )
 
 
 TEXTS = (

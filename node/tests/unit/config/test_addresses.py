@@ -62,7 +62,10 @@ def test_advertised_addresses(tmp_path: Path, listener: str, top: str, api_addr:
 def test_an_address_without_a_scheme_has_that_of_its_listener(tmp_path: Path) -> None:
     for name in ("cert", "key"):
         (tmp_path / name).touch()
-    secure = f'listener "tcp" {{\n  address = ":8300"\n  tls_cert_file = "{tmp_path}/cert"\n  tls_key_file = "{tmp_path}/key"\n}}\n'
+    secure = (
+        f'listener "tcp" {{\n  address = ":8300"\n  tls_cert_file = "{tmp_path}/cert"\n'
+        f'  tls_key_file = "{tmp_path}/key"\n}}\n'
+    )
     for port, scheme in ((8200, "http"), (8300, "https"), (8400, "http")):
         text = minimal(listener='address = ":8200"\n  tls_disable = true', top=f'{secure}api_addr = "a:{port}"')
         assert load(tmp_path, text).api_addr == f"{scheme}://a:{port}"

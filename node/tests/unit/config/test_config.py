@@ -180,7 +180,9 @@ def test_environment(tmp_path: Path) -> None:
 def test_unknown_keys_are_named(tmp_path: Path) -> None:
     config = load(
         tmp_path,
-        minimal('path = "/data"\n  colour = "red"', "tls_disable = true\n  frobnicate = 1", "nonsense = 2\nlog_file = 1"),
+        minimal(
+            'path = "/data"\n  colour = "red"', "tls_disable = true\n  frobnicate = 1", "nonsense = 2\nlog_file = 1"
+        ),
     )
     warnings = [warning.rsplit("/", 1)[-1] for warning in config.warnings]
     assert warnings == [
@@ -300,7 +302,8 @@ def test_a_stanza_may_have_address_and_auto_join_and_empty_values_use_defaults(t
     config = load(
         tmp_path,
         minimal(
-            'path = "a"\n retry_join {\n leader_api_addr = "https://[::1]:8200"\n auto_join = "provider=x secret=hunter2"\n'
+            'path = "a"\n retry_join {\n leader_api_addr = "https://[::1]:8200"\n'
+            ' auto_join = "provider=x secret=hunter2"\n'
             ' auto_join_scheme = ""\n auto_join_port = 0\n leader_ca_cert = ""\n }'
         ),
     )

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that a security setting is either honoured or prevents startup, and that OpenBao's other keys are recognised."""
+"""Tests that a security setting is either honoured or prevents startup, and that OpenBao's other keys are
+recognised.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +77,8 @@ def test_a_cluster_needs_its_cluster_port(tmp_path: Path) -> None:
 def test_disabled_settings_cause_no_error_or_warning(tmp_path: Path) -> None:
     config = load(
         tmp_path,
-        'proxy_protocol_behavior = ""\n require_request_header = false\n role = "default"\n telemetry {\n metrics_only = false\n }'
+        'proxy_protocol_behavior = ""\n require_request_header = false\n role = "default"\n telemetry {\n'
+        " metrics_only = false\n }"
         "\n disable_unauthed_rekey_endpoints = true",
         "disable_clustering = false\nui = false\ndisable_cache = true",
     )
@@ -94,7 +97,8 @@ def test_harmless_unsupported_settings_cause_a_warning(tmp_path: Path) -> None:
 def test_supported_protections_are_honoured(tmp_path: Path) -> None:
     config = load(
         tmp_path,
-        'tls_max_version = "tls12"\n tls_cipher_suites = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA,'
+        'tls_max_version = "tls12"\n'
+        ' tls_cipher_suites = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA,'
         'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,TLS_AES_128_GCM_SHA256"\n http_write_timeout = "5s"',
         'max_lease_ttl = "24h"\ndefault_max_request_duration = "20s"',
     )

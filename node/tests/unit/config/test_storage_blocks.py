@@ -126,7 +126,8 @@ def test_conflicting_storage_blocks_are_refused(tmp_path: Path, text: str, refus
         (f'"postgresql" {{\n connection_url = "{URL}"\n ha_table = "a.b."\n}}', "ha_table: "),
         *(
             (
-                f'"postgresql" {{\n connection_url = "{URL}"\n table = "{table}"\n ha_enabled = true\n ha_table = "{locks}"\n}}',
+                f'"postgresql" {{\n connection_url = "{URL}"\n table = "{table}"\n ha_enabled = true\n'
+                f' ha_table = "{locks}"\n}}',
                 f"ha_table: {locks} is reserved for the table {table}",
             )
             for table, locks in (("t", "t"), ("t", "t_fence"), ("t", "public.t"), ("s.t", "s.t_idx"))

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshots of each product for the converter's tests. They start from one that OpenBao has saved, and can be added to."""
+"""Snapshots of each product for the converter's tests.
+
+They start from one that OpenBao has saved, and can be added to.
+"""
 
 from __future__ import annotations
 

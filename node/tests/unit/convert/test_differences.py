@@ -174,8 +174,12 @@ CASES = [
     Case("auto-tidy", pki({"config/auto-tidy": {"enabled": True}}), "m/config/auto-tidy", "", ""),
     Case("not-before", pki(), "m/roles/r", "store", "", VAULT),
     Case("not-before", pki(), "m/roles/r", "", ""),
-    Case("role-templates", pki({"role/r": {"allowed_domains_template": True}}), "m/roles/r", "consent", "consent", VAULT),
-    Case("role-templates", ssh({"roles/r": {"allowed_users_template": True}}), "m/roles/r", "consent", "consent", VAULT),
+    Case(
+        "role-templates", pki({"role/r": {"allowed_domains_template": True}}), "m/roles/r", "consent", "consent", VAULT
+    ),
+    Case(
+        "role-templates", ssh({"roles/r": {"allowed_users_template": True}}), "m/roles/r", "consent", "consent", VAULT
+    ),
     Case("role-templates", ssh(), "m/roles/r", "", "", VAULT),
 ]
 ROWS = {row.name: row for row in differences.TABLE}

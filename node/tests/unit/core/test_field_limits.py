@@ -109,8 +109,12 @@ def test_patterns_match_like_fnmatch() -> None:
                 value, special.sub(r"[\g<0>]", pattern)
             )
     for value, pattern, found in (
-        ("a*b", "a*b", True), ("axb", "a*b", False), ("xa*b", "*a*b", True), ("a*bx", "a*b*", True), ("a", "a*a", False),
-    ):  # fmt: skip
+        ("a*b", "a*b", True),
+        ("axb", "a*b", False),
+        ("xa*b", "*a*b", True),
+        ("a*bx", "a*b*", True),
+        ("a", "a*a", False),
+    ):
         assert globs.matches(value, _split_pattern(pattern, False)) is found
 
 

@@ -175,7 +175,10 @@ Answers = Callable[[Callable[[str, str], tuple[int, str]]], str]
 
 @pytest.fixture
 def answers() -> Iterator[Answers]:
-    """Yield a function that starts an HTTP server and returns its URL. A callback maps method and path to a response."""
+    """Yield a function that starts an HTTP server and returns its URL.
+
+    A callback maps method and path to a response.
+    """
     servers: list[tuple[ThreadingHTTPServer, threading.Thread]] = []
 
     def start(reply: Callable[[str, str], tuple[int, str]]) -> str:
@@ -212,7 +215,8 @@ async def test_region_and_role_of_the_instance(
     """Both come from the instance's metadata, as on a server with an IAM role."""
     addresses = [instance["PrivateIpAddress"] for instance in started(ec2, tag)]
     role = (
-        f'{{"Code": "Success", "Type": "AWS-HMAC", "AccessKeyId": "{KEY_ID}", "SecretAccessKey": "{SECRET}", "Token": "{SESSION}",'
+        f'{{"Code": "Success", "Type": "AWS-HMAC", "AccessKeyId": "{KEY_ID}", "SecretAccessKey": "{SECRET}", "Token": '
+        f'"{SESSION}",'
         ' "LastUpdated": "2026-11-01T00:00:00Z", "Expiration": "2099-01-01T00:00:00Z"}'
     )
     known = {

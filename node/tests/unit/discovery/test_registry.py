@@ -174,7 +174,8 @@ async def test_another_package_can_register_a_provider(tmp_path: Path, monkeypat
 @pytest.mark.parametrize(
     "expression",
     [
-        "provider=aws region=eu-1 tag_key=a tag_value=b access_key_id=x secret_access_key=y endpoint=http://127.0.0.1:1",
+        "provider=aws region=eu-1 tag_key=a tag_value=b access_key_id=x secret_access_key=y "
+        "endpoint=http://127.0.0.1:1",
         "provider=k8s kubeconfig=/etc/passwd",
     ],
 )

@@ -23,7 +23,10 @@ CLIENTS, CALLS, KEYS = 8, 50, ("a", "b", "c")
 
 
 async def _operate(engine: Kv2, kind: str, key: str, argument: Any) -> Any:
-    """Run one operation and return its result in the model's form. Raise ApiError or StorageError if it had no effect."""
+    """Run one operation and return its result in the model's form.
+
+    Raise ApiError or StorageError if it had no effect.
+    """
     if kind == "read":
         answer = await engine.handle(request_for(Kv2, Verb.READ, f"data/{key}", {}))
         if answer is None or answer.data is None:

@@ -111,7 +111,8 @@ async def test_the_route_provides_parameter_validation(hits: Any) -> None:
     assert (await hits.call("GET", "hits/a/b"))[0] == 404
     answer = await hits.pipeline.run(Request(Operation.HELP, "hits/a", token=hits.token))
     assert answer.data["help"] == (
-        "hits/:name\n\nA counter.\n\nOperations: delete, read, update\nNeeds sudo: delete\n\nParameters:\n  why (string): A reason.\n"
+        "hits/:name\n\nA counter.\n\nOperations: delete, read, update\nNeeds sudo: delete\n\nParameters:\n"
+        "  why (string): A reason.\n"
     )
     for capabilities, status in (('"delete"', 403), ('"delete", "sudo"', 204)):
         await hits.call("PUT", "sys/policies/acl/p", {"policy": f'path "hits/*" {{ capabilities = [{capabilities}] }}'})

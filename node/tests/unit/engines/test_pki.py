@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The PKI engine through the request pipeline. tests/live/test_pki.py of the collection compares its roles with OpenBao's."""
+"""The PKI engine through the request pipeline.
+
+tests/live/test_pki.py of the collection compares its roles with OpenBao's.
+"""
 
 from __future__ import annotations
 

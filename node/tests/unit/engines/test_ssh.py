@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The SSH engine through the request pipeline. tests/live/test_ssh.py of the collection compares its roles with OpenBao's."""
+"""The SSH engine through the request pipeline.
+
+tests/live/test_ssh.py of the collection compares its roles with OpenBao's.
+"""
 
 from __future__ import annotations
 

@@ -18,7 +18,8 @@ CASES = {
         'path "a" {\n  capabilities = ["read"]\n}\n\npath "b" {\n  capabilities = ["read"]\n}\n',
     ),
     "comments": (
-        '/* block\n   comment */\npath "a" {\n  # alone\n\n  policy="read" // why\n}\n# Another\n# group\n\n# lead\npath "b" {}\n',
+        '/* block\n   comment */\npath "a" {\n  # alone\n\n  policy="read" // why\n}\n# Another\n# group\n\n# lead\n'
+        'path "b" {}\n',
         '/* block\n   comment */\npath "a" {\n  # alone\n\n  policy = "read" // why\n}\n\n# Another\n# group\n\n'
         '# lead\npath "b" {}\n',
     ),

@@ -14,11 +14,18 @@ from holdfast.hcl.template import expand
 HOST = [
     Interface(name, ipaddress.ip_interface(address), default=name == "eth1")
     for name, address in [
-        ("lo", "127.0.0.1/8"), ("lo", "::1/128"), ("eth0", "10.1.2.3/24"), ("eth0", "10.9.9.9/16"), ("eth0", "fe80::1/64"),
-        ("eth0", "fd00::5/64"), ("eth1", "192.168.7.7/16"), ("eth1", "8.8.4.4/30"), ("eth1", "2a00::9/64"),
+        ("lo", "127.0.0.1/8"),
+        ("lo", "::1/128"),
+        ("eth0", "10.1.2.3/24"),
+        ("eth0", "10.9.9.9/16"),
+        ("eth0", "fe80::1/64"),
+        ("eth0", "fd00::5/64"),
+        ("eth1", "192.168.7.7/16"),
+        ("eth1", "8.8.4.4/30"),
+        ("eth1", "2a00::9/64"),
         ("docker0", "172.17.0.1/16"),
     ]
-]  # fmt: skip
+]
 
 
 @pytest.mark.parametrize(

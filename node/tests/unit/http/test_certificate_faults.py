@@ -19,14 +19,26 @@ def test_unusable_certificate_files_are_explained(tmp_path: Path) -> None:
     good, secret = server.cert.read_bytes(), server.key.read_bytes()
     lock = BestAvailableEncryption(b"pw")
     for cert_bytes, key_bytes, said in (
-        (middle.cert.read_bytes() + good, secret, 'begins with the certificate of "middle"; the server\'s own must come first'),
-        (good, server.private.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, lock), f"openssl pkey -in {key} -out NEW"),
-        (good, server.private.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, lock), "cannot ask for a passphrase"),
+        (
+            middle.cert.read_bytes() + good,
+            secret,
+            ('begins with the certificate of "middle"; the server\'s own must come first'),
+        ),
+        (
+            good,
+            server.private.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, lock),
+            f"openssl pkey -in {key} -out NEW",
+        ),
+        (
+            good,
+            server.private.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, lock),
+            "cannot ask for a passphrase",
+        ),
         (good, middle.key.read_bytes(), f"the key in {key} does not belong to a certificate in {certificate}"),
         (server.certificate.public_bytes(Encoding.DER), secret, f"{certificate} is not PEM"),
         (good.replace(b"\n", b"\n  ").replace(b"-", b"  -", 1), secret, f"the lines of {certificate} are indented"),
         (b"-----BEGIN CERTIFICATE-----\nrubbish\n-----END CERTIFICATE-----\n", secret, "cannot use tls_cert_file"),
-    ):  # fmt: skip
+    ):
         certificate.write_bytes(cert_bytes)
         key.write_bytes(key_bytes)
         with pytest.raises(TlsError) as caught:

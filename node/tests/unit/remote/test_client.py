@@ -161,8 +161,14 @@ def test_keys_that_would_take_minutes_are_refused_at_once(tmp_path: Path) -> Non
     for place in [index for index in range(at) if head[index] == 0x30]:
         if head[place + 1] < 0x80 and place + 2 + head[place + 1] > at:
             head[place + 1] += more
-    slow = f"-----BEGIN ENCRYPTED PRIVATE KEY-----\n{base64.encodebytes(bytes(head)).decode()}-----END ENCRYPTED PRIVATE KEY-----\n"
-    older = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,00\n\nAA\n-----END RSA PRIVATE KEY-----\n"
+    slow = (
+        "-----BEGIN ENCRYPTED PRIVATE KEY-----\n"
+        f"{base64.encodebytes(bytes(head)).decode()}-----END ENCRYPTED PRIVATE KEY-----\n"
+    )
+    older = (
+        "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,00\n\nAA\n"
+        "-----END RSA PRIVATE KEY-----\n"
+    )
     kind = dsa.generate_private_key(1024).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
     began = time.process_time()
     for key in (slow, older, kind, encrypted.decode(), "", "-----BEGIN PRIVATE KEY-----\n?\n-----END PRIVATE KEY-----"):

@@ -307,7 +307,10 @@ async def test_malformed_requests_are_answered(group: Group, body: bytes) -> Non
 
 
 async def test_a_request_fails_with_its_connection_although_there_is_another(group: Group) -> None:
-    """Both servers dial, so there are often two connections. A request must not wait for its response on the other one."""
+    """Both servers dial, so there are often two connections.
+
+    A request must not wait for its response on the other one.
+    """
     leader = await group.first()
     two = await group.join("n2", leader)
     assert leader._life.replica is not None

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of replacing the state during a restore. No partial state is read, and two states are never in memory at once."""
+"""Tests of replacing the state during a restore.
+
+No partial state is read, and two states are never in memory at once.
+"""
 
 from __future__ import annotations
 

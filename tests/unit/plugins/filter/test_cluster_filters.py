@@ -25,7 +25,10 @@ def test_members_are_derived_from_host_variables() -> None:
     hostvars: dict[str, dict[str, t.Any]] = {
         "a": {},
         "b": {"ansible_host": "10.0.0.2", "holdfast_node_id": "raft2", "holdfast_node_non_voter": "true"},
-        "c": {"holdfast_node_api_addr": "https://c.example:8300/", "holdfast_node_cluster_addr": "https://c.example:9000"},
+        "c": {
+            "holdfast_node_api_addr": "https://c.example:8300/",
+            "holdfast_node_cluster_addr": "https://c.example:9000",
+        },
         "d": {"holdfast_node_api_addr": "https://[::1]:8300"},
     }
     assert [tuple(member.values())[:5] for member in members(hostvars, list(hostvars))] == [
@@ -46,9 +49,16 @@ def test_an_address_that_cannot_be_templated_is_reported(value: t.Any) -> None:
 
 def test_certificate_names_are_derived_from_host_variables() -> None:
     hostvars: dict[str, dict[str, t.Any]] = {
-        "a": {"holdfast_node_api_addr": "https://10.0.0.1:8200", "holdfast_pki_subject_alt_names": ["DNS:x", "DNS:localhost"]},
+        "a": {
+            "holdfast_node_api_addr": "https://10.0.0.1:8200",
+            "holdfast_pki_subject_alt_names": ["DNS:x", "DNS:localhost"],
+        },
         "b": {"ansible_host": "2001:db8::11"},
-        "c": {"ansible_host": "10.0.0.3", "holdfast_pki_api_addr": "vault.example", "holdfast_pki_subject_alt_names": "DNS:y, DNS:z"},
+        "c": {
+            "ansible_host": "10.0.0.3",
+            "holdfast_pki_api_addr": "vault.example",
+            "holdfast_pki_subject_alt_names": "DNS:y, DNS:z",
+        },
     }
     local = ["DNS:localhost", "IP:127.0.0.1"]
     assert [member["names"] for member in members(hostvars, list(hostvars))] == [
@@ -62,7 +72,9 @@ def test_survey_collects_the_facts_of_each_host() -> None:
     found = {"running": True, "has_data": True, "restart": True, "ca": "CA", "certificate": "CERTIFICATE"}
     hostvars: dict[str, dict[str, t.Any]] = {
         "a": {"_holdfast_node_seen": found},
-        "b": {"_holdfast_node_seen": {"running": False, "has_data": False, "restart": False, "ca": "", "certificate": ""}},
+        "b": {
+            "_holdfast_node_seen": {"running": False, "has_data": False, "restart": False, "ca": "", "certificate": ""}
+        },
         "c": {"_holdfast_node_seen": found},  # Left from an earlier play. This host is not in the run.
     }
     seen = {entry["host"]: entry for entry in survey(hostvars, ["a", "b", "c"], ["a", "b"])}
@@ -74,7 +86,14 @@ def test_survey_collects_the_facts_of_each_host() -> None:
 
 @pytest.mark.parametrize(
     ("value", "expected"),
-    [("n4, n5", ["n4", "n5"]), ("n4 n5,", ["n4", "n5"]), ("", []), (None, []), (["n4", " n5 "], ["n4", "n5"]), ([], [])],
+    [
+        ("n4, n5", ["n4", "n5"]),
+        ("n4 n5,", ["n4", "n5"]),
+        ("", []),
+        (None, []),
+        (["n4", " n5 "], ["n4", "n5"]),
+        ([], []),
+    ],
 )
 def test_lists_of_names_are_parsed(value: t.Any, expected: list[str]) -> None:
     assert names(value) == expected
@@ -84,7 +103,14 @@ def test_paths_are_made_absolute(tmp_path: pathlib.Path, monkeypatch: pytest.Mon
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("HOME", "/home/ada")
     given = ["a.snap", "../b", "~/c", "/d/e", "", None]
-    assert [absolute(path) for path in given] == [f"{tmp_path}/a.snap", f"{tmp_path.parent}/b", "/home/ada/c", "/d/e", "", ""]
+    assert [absolute(path) for path in given] == [
+        f"{tmp_path}/a.snap",
+        f"{tmp_path.parent}/b",
+        "/home/ada/c",
+        "/d/e",
+        "",
+        "",
+    ]
 
 
 def test_an_unknown_home_directory_is_refused(monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
@@ -131,12 +157,19 @@ def test_urls_are_normalised(given: str, expected: str) -> None:
 def test_an_ipv6_host_gets_bracketed_default_addresses(tmp_path: pathlib.Path) -> None:
     (member,) = members({"a": {"ansible_host": "2001:db8::11"}}, ["a"])
     assert (member["url"], member["cluster_addr"]) == ("https://[2001:db8::11]:8200", "https://[2001:db8::11]:8201")
-    assert [listener(member["url"]), listener("https://10.0.0.1:1"), listener("n1", 5)] == ["[::]:8200", "0.0.0.0:1", "0.0.0.0:5"]
+    assert [listener(member["url"]), listener("https://10.0.0.1:1"), listener("n1", 5)] == [
+        "[::]:8200",
+        "0.0.0.0:1",
+        "0.0.0.0:5",
+    ]
 
 
 @pytest.mark.parametrize(
     ("values", "text"),
-    [({"holdfast_wait_timeout": "2m"}, "holdfast_wait_timeout"), ({"holdfast_status_fial": False}, "did you mean holdfast_status_fail")],
+    [
+        ({"holdfast_wait_timeout": "2m"}, "holdfast_wait_timeout"),
+        ({"holdfast_status_fial": False}, "did you mean holdfast_status_fail"),
+    ],
 )
 def test_wrong_variables_of_the_inventory_are_refused_with_their_host(values: dict[str, t.Any], text: str) -> None:
     with pytest.raises(AnsibleFilterError, match=f"the variables of the host b: .*{text}"):
@@ -153,7 +186,9 @@ def test_an_empty_boolean_counts_as_unset(default: bool) -> None:
 def test_role_only_variables_are_refused_in_playbooks() -> None:
     hostvars = {"n1": {"holdfast_node_tls_cert_src": "/no/such.pem", "holdfast_node_storage": ""}}
     assert members(hostvars, ["n1"])
-    with pytest.raises(AnsibleFilterError, match="host n1: holdfast_node_tls_cert_src is for the role alone, use holdfast_tls_cert"):
+    with pytest.raises(
+        AnsibleFilterError, match="host n1: holdfast_node_tls_cert_src is for the role alone, use holdfast_tls_cert"
+    ):
         members(hostvars, ["n1"], playbook=True)
 
 
@@ -178,12 +213,17 @@ def test_a_host_name_that_is_an_invalid_node_id_is_refused(host: str) -> None:
         (("holdfast_home='/srv/my keys'",), """ -e '{"holdfast_home": "/srv/my keys"}'"""),
         (('{"holdfast_token": "s.secret", "holdfast_group": "other"}',), " -e holdfast_group=other"),
         (("holdfast_postgresql_url=postgresql://a:secret@b/c holdfast_token=s.secret", "holdfast_home="), ""),
-        (('{"holdfast_shares_command": ["keys", "--of", "a b"]}',), """ -e '{"holdfast_shares_command": ["keys", "--of", "a b"]}'"""),
+        (
+            ('{"holdfast_shares_command": ["keys", "--of", "a b"]}',),
+            """ -e '{"holdfast_shares_command": ["keys", "--of", "a b"]}'""",
+        ),
         (('{"mine": !unsafe "{{ a }}"}', "mine='"), ""),
         (("@/srv/a b.yml", "holdfast_cluster_name=one"), " -e '@/srv/a b.yml' -e holdfast_cluster_name=one"),
     ],
 )
-def test_suggested_commands_select_the_same_cluster(monkeypatch: pytest.MonkeyPatch, given: tuple[str, ...], wanted: str) -> None:
+def test_suggested_commands_select_the_same_cluster(
+    monkeypatch: pytest.MonkeyPatch, given: tuple[str, ...], wanted: str
+) -> None:
     monkeypatch.setattr(context, "CLIARGS", {"extra_vars": given})
     assert options(["/srv/a b", "hosts"]) == " -i '/srv/a b' -i hosts" + wanted
     assert options(None) == wanted

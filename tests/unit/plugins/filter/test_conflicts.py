@@ -52,11 +52,17 @@ SAME: dict[str, tuple[Hosts, str]] = {
         "holdfast_node_api_addr https://v:8200",
     ),
     "api_addr in another spelling": (
-        {"a": {"holdfast_node_api_addr": "HTTPS://V.example.:8200/"}, "b": {"holdfast_node_api_addr": "https://v.example"}},
+        {
+            "a": {"holdfast_node_api_addr": "HTTPS://V.example.:8200/"},
+            "b": {"holdfast_node_api_addr": "https://v.example"},
+        },
         "holdfast_node_api_addr https://v.example",
     ),
     "IPv6 in another spelling": (
-        {"a": {"holdfast_node_api_addr": "https://[2001:db8:0:0::1]:8200"}, "b": {"holdfast_node_api_addr": "https://[2001:db8::1]"}},
+        {
+            "a": {"holdfast_node_api_addr": "https://[2001:db8:0:0::1]:8200"},
+            "b": {"holdfast_node_api_addr": "https://[2001:db8::1]"},
+        },
         "holdfast_node_api_addr",
     ),
     "ansible_host": (
@@ -76,19 +82,31 @@ SAME: dict[str, tuple[Hosts, str]] = {
         "holdfast_node_listen_address 127.0.0.1:8210",
     ),
     "listen address of localhost": (
-        {"a": local(1, holdfast_node_listen_address="localhost:8210"), "b": local(2, holdfast_node_listen_address="127.0.0.1:8210")},
+        {
+            "a": local(1, holdfast_node_listen_address="localhost:8210"),
+            "b": local(2, holdfast_node_listen_address="127.0.0.1:8210"),
+        },
         "holdfast_node_listen_address 127.0.0.1:8210",
     ),
     "all addresses and one of them": (
-        {"a": local(1, holdfast_node_listen_address="0.0.0.0:8210"), "b": local(2, holdfast_node_listen_address="127.0.0.1:8210")},
+        {
+            "a": local(1, holdfast_node_listen_address="0.0.0.0:8210"),
+            "b": local(2, holdfast_node_listen_address="127.0.0.1:8210"),
+        },
         "holdfast_node_listen_address 0.0.0.0:8210",
     ),
     "no address and one of them": (
-        {"a": local(1, holdfast_node_listen_address=":8210"), "b": local(2, holdfast_node_listen_address="127.0.0.1:8210")},
+        {
+            "a": local(1, holdfast_node_listen_address=":8210"),
+            "b": local(2, holdfast_node_listen_address="127.0.0.1:8210"),
+        },
         "holdfast_node_listen_address :8210",
     ),
     "all IPv6 addresses": (
-        {"a": local(1, holdfast_node_listen_address="[::]:8210"), "b": local(2, holdfast_node_listen_address="127.0.0.1:8210")},
+        {
+            "a": local(1, holdfast_node_listen_address="[::]:8210"),
+            "b": local(2, holdfast_node_listen_address="127.0.0.1:8210"),
+        },
         "holdfast_node_listen_address [::]:8210",
     ),
     "the cluster listener of one, the API listener of the other": (

@@ -25,7 +25,11 @@ def listed(place: pathlib.Path, *files: str, **environment: str) -> tuple[dict[s
     """Return the inventory from these files in `place`, and the command's messages."""
     program = pathlib.Path(sys.executable).parent / "ansible-inventory"
     given = {name: value for name, value in os.environ.items() if name not in HIDDEN}
-    ours = {"ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS), "ANSIBLE_HOME": str(place), "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "1"}
+    ours = {
+        "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS),
+        "ANSIBLE_HOME": str(place),
+        "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "1",
+    }
     done = subprocess.run(
         [str(program), *(part for name in files for part in ("-i", str(place / name))), "--list"],
         env={**given, **ours, **environment},
@@ -42,7 +46,10 @@ class Source:
     def __init__(self, lab: Lab, cluster: FakeCluster, place: pathlib.Path) -> None:
         self.lab, self.place = lab, place
         self.environment = {"VAULT_TOKEN": cluster.token, "VAULT_CACERT": str(lab.tls / "ca.pem")}
-        self.content: dict[str, t.Any] = {"plugin": "holdfast.raft.cluster", "url": [node.url for node in lab.nodes.values()]}
+        self.content: dict[str, t.Any] = {
+            "plugin": "holdfast.raft.cluster",
+            "url": [node.url for node in lab.nodes.values()],
+        }
 
     def listed(self, name: str = "a.holdfast.yml", *others: str) -> tuple[dict[str, t.Any], str]:
         """Return the inventory, merged with the existing files in `others`, and the command's messages."""
@@ -67,7 +74,10 @@ def test_members_and_groups(source: Source) -> None:
     source.content["compose"] = {"ansible_user": "'admin'"}
     source.content["keyed_groups"] = [{"key": "holdfast_role", "prefix": "role"}]
     found, _said = source.listed()
-    assert {name: set(found[name]["hosts"]) for name in ("holdfast", "holdfast_leaders", "holdfast_voters", "holdfast_non_voters")} == {
+    assert {
+        name: set(found[name]["hosts"])
+        for name in ("holdfast", "holdfast_leaders", "holdfast_voters", "holdfast_non_voters")
+    } == {
         "holdfast": {"n1", "n2", "n3"},
         "holdfast_leaders": {"n1"},
         "holdfast_voters": {"n1", "n2"},
@@ -77,7 +87,11 @@ def test_members_and_groups(source: Source) -> None:
     assert found["role_non_voter"]["hosts"] == ["n3"]
     variables = {name: plain(value) for name, value in found["_meta"]["hostvars"]["n1"].items()}
     assert variables["holdfast_node_api_addr"] == source.lab.nodes["n1"].url
-    assert (variables["ansible_host"], variables["ansible_user"], variables["holdfast_sealed"]) == ("127.0.0.1", "admin", False)
+    assert (variables["ansible_host"], variables["ansible_user"], variables["holdfast_sealed"]) == (
+        "127.0.0.1",
+        "admin",
+        False,
+    )
 
 
 def test_an_unreadable_cluster_is_an_error_unless_allowed(source: Source) -> None:
@@ -96,7 +110,10 @@ def test_an_unreadable_cluster_is_an_error_unless_allowed(source: Source) -> Non
 
 @pytest.mark.parametrize("denied", [True, False])
 def test_unreported_member_addresses_are_inferred(source: Source, denied: bool) -> None:
-    """The cluster reports only unsealed members' addresses, and only to a permitted token. The others may not use port 8200."""
+    """The cluster reports only unsealed members' addresses, and only to a permitted token.
+
+    The others may not use port 8200.
+    """
     cluster = source.lab.nodes["n1"].cluster
     assert cluster is not None
     cluster.forgetful, cluster.denied = True, {"sys/ha-status"} if denied else set()
@@ -132,7 +149,9 @@ def test_a_fully_sealed_cluster_reports_how_to_unseal_it(source: Source) -> None
 
 
 def test_a_cache_serves_without_the_cluster(source: Source) -> None:
-    source.content.update(cache=True, cache_plugin="ansible.builtin.jsonfile", cache_connection=str(source.place / "cache"))
+    source.content.update(
+        cache=True, cache_plugin="ansible.builtin.jsonfile", cache_connection=str(source.place / "cache")
+    )
     first, _said = source.listed()
     for node in source.lab.nodes.values():
         node.sealed = True
@@ -146,7 +165,11 @@ def test_other_inventory_files_are_ignored(source: Source) -> None:
 def test_environment_variables_work_as_in_the_modules(source: Source) -> None:
     """BAO_ takes precedence over VAULT_, and an empty variable counts as unset."""
     urls = source.content.pop("url")
-    right = {"ADDR": ",".join(urls), "TOKEN": source.environment["VAULT_TOKEN"], "CACERT": source.environment["VAULT_CACERT"]}
+    right = {
+        "ADDR": ",".join(urls),
+        "TOKEN": source.environment["VAULT_TOKEN"],
+        "CACERT": source.environment["VAULT_CACERT"],
+    }
     wrong = {"ADDR": "https://127.0.0.1:1", "TOKEN": "s.other", "CACERT": "/nowhere"}
     for bao, vault in ((right, wrong), (dict.fromkeys(right, ""), right), (right, dict.fromkeys(right, ""))):
         source.environment = {f"BAO_{name}": value for name, value in bao.items()} | {
@@ -158,7 +181,9 @@ def test_environment_variables_work_as_in_the_modules(source: Source) -> None:
 
 def test_each_cluster_has_its_own_cache(source: Source) -> None:
     """One inventory file can serve several clusters if the environment selects them."""
-    source.content.update(cache=True, cache_plugin="ansible.builtin.jsonfile", cache_connection=str(source.place / "cache"))
+    source.content.update(
+        cache=True, cache_plugin="ansible.builtin.jsonfile", cache_connection=str(source.place / "cache")
+    )
     source.environment["BAO_ADDR"] = source.content.pop("url")[0]
     assert source.listed()[0]["holdfast"]["hosts"]
     source.environment["BAO_ADDR"] = "https://127.0.0.1:1"
@@ -168,7 +193,9 @@ def test_each_cluster_has_its_own_cache(source: Source) -> None:
 def test_duplicate_host_names_across_clusters_are_reported(source: Source) -> None:
     of_this_plugin, own = {"holdfast_role": "voter"}, {"holdfast_node_api_addr": "127.0.0.1"}
     (source.place / "other.yml").write_text(
-        yaml.safe_dump({"other": {"hosts": {"n1": {**of_this_plugin, "holdfast_node_api_addr": "https://other:8200"}, "n2": own}}})
+        yaml.safe_dump(
+            {"other": {"hosts": {"n1": {**of_this_plugin, "holdfast_node_api_addr": "https://other:8200"}, "n2": own}}}
+        )
     )
     _found, said = source.listed("a.holdfast.yml", "other.yml")
     assert "two clusters in the inventory have a host named n1, one at https://other:8200" in said

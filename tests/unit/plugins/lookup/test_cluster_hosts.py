@@ -16,7 +16,9 @@ from framework import ROOT
 from ansible_collections.holdfast.raft.plugins.lookup import cluster_hosts
 
 PLAYBOOKS = sorted(path.stem for path in (ROOT / "playbooks").glob("*.yml"))
-INVENTORY = "servers:\n  hosts:\n    n1: {ansible_connection: local}\nholdfast:\n  hosts:\n    %s\nother:\n  hosts:\n    m1:\n"
+INVENTORY = (
+    "servers:\n  hosts:\n    n1: {ansible_connection: local}\nholdfast:\n  hosts:\n    %s\nother:\n  hosts:\n    m1:\n"
+)
 
 
 def play(name: str, *arguments: str, home: pathlib.Path) -> tuple[int, str]:
@@ -26,7 +28,9 @@ def play(name: str, *arguments: str, home: pathlib.Path) -> tuple[int, str]:
         paths = str(ROOT.parents[2])
     environment = {**os.environ, "ANSIBLE_HOME": str(home), "ANSIBLE_NOCOLOR": "1", "ANSIBLE_COLLECTIONS_PATH": paths}
     command = [program, str(ROOT / "playbooks" / f"{name}.yml"), *arguments]
-    done = subprocess.run(command, env=environment, cwd=home, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+    done = subprocess.run(
+        command, env=environment, cwd=home, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+    )
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
 
@@ -46,7 +50,10 @@ def test_an_empty_group_is_an_error(name: str, tmp_path: pathlib.Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "text"),
     [
-        (("-i", "hosts.yml", "-e", "holdfast_group=holdfat"), "no host in the group holdfat (groups: holdfast, other, servers)"),
+        (
+            ("-i", "hosts.yml", "-e", "holdfast_group=holdfat"),
+            "no host in the group holdfat (groups: holdfast, other, servers)",
+        ),
         (("-i", "absent.yml"), "the inventory has no host in the group holdfast (groups: none)"),
         (("-i", "hosts.yml", "--limit", "m1"), "--limit m1 leaves no host of the group holdfast"),
         (("-i", "hosts.yml", "--limit", "other,!n1"), "--limit other,!n1 leaves no host of the group holdfast"),
@@ -54,7 +61,9 @@ def test_an_empty_group_is_an_error(name: str, tmp_path: pathlib.Path) -> None:
     ],
     ids=["wrong name", "no inventory", "limit", "limit to a group", "limit to others"],
 )
-def test_arguments_that_select_no_host_are_an_error(arguments: tuple[str, ...], text: str, tmp_path: pathlib.Path) -> None:
+def test_arguments_that_select_no_host_are_an_error(
+    arguments: tuple[str, ...], text: str, tmp_path: pathlib.Path
+) -> None:
     (tmp_path / "hosts.yml").write_text(INVENTORY % "n1:")
     status, output = play("status", *arguments, home=tmp_path)
     assert status != 0
@@ -89,7 +98,8 @@ def test_an_outdated_ansible_core_is_detected(version: str, old: bool) -> None:
 @pytest.mark.parametrize(
     ("plans", "pattern"),
     [
-        ({"a": {"made": 1, "restarting": ["2001:db8::12", "a"]}}, "2001:db8::12,a"),  # Colons cannot separate IPv6 addresses.
+        # Colons cannot separate IPv6 addresses.
+        ({"a": {"made": 1, "restarting": ["2001:db8::12", "a"]}}, "2001:db8::12,a"),
         ({"a": {"made": 1, "restarting": []}}, "all:!all"),
         # Host a became unreachable after the first plan.
         ({"a": {"made": 1, "restarting": ["a"]}, "b": {"made": 2, "restarting": ["b"]}}, "b"),
@@ -98,6 +108,9 @@ def test_an_outdated_ansible_core_is_detected(version: str, old: bool) -> None:
     ],
 )
 def test_the_host_pattern_comes_from_the_latest_plan(plans: dict[str, dict[str, t.Any]], pattern: str) -> None:
-    known = {"groups": {"holdfast": ["a", "b"]}, "hostvars": {host: {"holdfast_plan": plans.get(host)} for host in ("a", "b")}}
+    known = {
+        "groups": {"holdfast": ["a", "b"]},
+        "hostvars": {host: {"holdfast_plan": plans.get(host)} for host in ("a", "b")},
+    }
     found = cluster_hosts.LookupModule(loader=None).run(["holdfast"], known, planned="restarting")
     assert found == [pattern]

@@ -40,7 +40,9 @@ class Plays:
 
     def start(self) -> subprocess.Popen[str]:
         program = str(pathlib.Path(sys.executable).parent / "ansible-playbook")
-        paths = str(ROOT.parents[2] if ROOT.parts[-3:] == ("ansible_collections", "holdfast", "raft") else ROOT / "build")
+        paths = str(
+            ROOT.parents[2] if ROOT.parts[-3:] == ("ansible_collections", "holdfast", "raft") else ROOT / "build"
+        )
         environment = {
             **os.environ,
             "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "true",
@@ -59,7 +61,14 @@ class Plays:
             str(self.place / "play.yml"),
         ]
         self.started.append(
-            subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
+            subprocess.Popen(
+                command,
+                env=environment,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+                start_new_session=True,
+            )
         )
         return self.started[-1]
 

@@ -5,7 +5,11 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, infer_api_addresses, own_api_addresses
+from ansible_collections.holdfast.raft.plugins.module_utils._address import (
+    endpoint,
+    infer_api_addresses,
+    own_api_addresses,
+)
 
 NAMES = {"vault2.example": {"10.0.0.2"}}
 KNOWN = ("https://10.0.0.1:8200", "10.0.0.1:8201")
@@ -19,14 +23,21 @@ KNOWN = ("https://10.0.0.1:8200", "10.0.0.1:8201")
         ("vault2.example:8201", ["https://10.0.0.2:443"], "https://10.0.0.2:443"),
         ("10.0.0.2:8201", ["https://10.0.0.1:8200", "https://balancer:443"], "https://10.0.0.2:8200"),
         ("[2001:db8::2]:8201", [], "https://[2001:db8::2]:8200"),
-        ("10.0.0.1:8211", ["https://10.0.0.1:8200", "https://10.0.0.1:8210", "https://10.0.0.1:8220"], "https://10.0.0.1:8210"),
+        (
+            "10.0.0.1:8211",
+            ["https://10.0.0.1:8200", "https://10.0.0.1:8210", "https://10.0.0.1:8220"],
+            "https://10.0.0.1:8210",
+        ),
         ("10.0.0.1:9", ["https://10.0.0.1:8200", "https://10.0.0.1:8210"], "https://10.0.0.1:8210"),
         ("10.0.0.1:9", ["https://10.0.0.1:8210", "https://10.0.0.1:8220"], None),
         ("10.0.0.1:9", [], None),
     ],
 )
 def test_one_unreported_address_is_inferred(lost: str, urls: list[str], found: str | None) -> None:
-    assert infer_api_addresses({"n1": KNOWN, "n2": ("", lost)}, urls, lambda host: NAMES.get(host, set())).get("n2") == found
+    assert (
+        infer_api_addresses({"n1": KNOWN, "n2": ("", lost)}, urls, lambda host: NAMES.get(host, set())).get("n2")
+        == found
+    )
 
 
 def test_addresses_are_inferred_when_none_is_reported() -> None:
@@ -51,7 +62,11 @@ def test_addresses_are_inferred_for_members_on_one_machine() -> None:
 
 @pytest.mark.parametrize(
     ("urls", "port"),
-    [(["https://balancer"], 8200), (["https://balancer", "https://10.0.0.1:443"], 443), (["https://10.0.0.2:443"], 443)],
+    [
+        (["https://balancer"], 8200),
+        (["https://balancer", "https://10.0.0.1:443"], 443),
+        (["https://10.0.0.2:443"], 443),
+    ],
 )
 def test_a_load_balancer_is_no_members_address(urls: list[str], port: int) -> None:
     """The third member is sealed, and reports no address."""

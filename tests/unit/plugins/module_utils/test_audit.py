@@ -9,7 +9,14 @@ import typing as t
 import pytest
 import yaml
 
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, check_unchanged, clash, devices_in, entry, openbao_error
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import (
+    Device,
+    check_unchanged,
+    clash,
+    devices_in,
+    entry,
+    openbao_error,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 FILE = {"type": "file", "options": {"file_path": "/var/log/vault-audit/requests.log", "log_raw": True}}
@@ -19,7 +26,9 @@ def test_a_device_is_converted_to_an_api_request() -> None:
     (device,) = devices_in([FILE])
     assert device == Device("file", "file", "", {"file_path": "/var/log/vault-audit/requests.log", "log_raw": "true"})
     assert device.directory == "/var/log/vault-audit"
-    (named,) = devices_in([{"type": "file", "path": "to-stdout/", "description": "all", "options": {"file_path": "/dev/stdout"}}])
+    (named,) = devices_in(
+        [{"type": "file", "path": "to-stdout/", "description": "all", "options": {"file_path": "/dev/stdout"}}]
+    )
     assert (named.path, named.directory) == ("to-stdout", "")
     assert named.request() == {"type": "file", "description": "all", "options": {"file_path": "/dev/stdout"}}
 
@@ -27,7 +36,13 @@ def test_a_device_is_converted_to_an_api_request() -> None:
 @pytest.mark.parametrize(
     ("known", "like"),
     [
-        ({"type": "file", "options": {"file_path": "/var/log/vault-audit/requests.log", "log_raw": "true", "mode": "0600"}}, True),
+        (
+            {
+                "type": "file",
+                "options": {"file_path": "/var/log/vault-audit/requests.log", "log_raw": "true", "mode": "0600"},
+            },
+            True,
+        ),
         ({"type": "file", "options": {"file_path": "/elsewhere", "log_raw": "true"}}, False),
         ({"type": "syslog", "options": None}, False),
     ],
@@ -47,7 +62,10 @@ def test_a_device_is_compared_with_an_existing_one(known: dict[str, t.Any], like
         ([{"type": "file", "options": {"mode": 0o640}}], "must be a string, such as '0640'"),
         ([{**FILE, "declare": "no"}], "declare must be true or false"),
         ([FILE, FILE], "two audit devices have the path file"),
-        ([{"type": "file", "options": {"file_path": "/var/log/my secret/audit"}}], "a character that is special to systemd"),
+        (
+            [{"type": "file", "options": {"file_path": "/var/log/my secret/audit"}}],
+            "a character that is special to systemd",
+        ),
     ],
 )
 def test_invalid_devices_are_refused(given: t.Any, text: str) -> None:
@@ -105,4 +123,7 @@ def test_the_suggested_entry_describes_the_device_without_its_secrets():
     known = {"type": "file", "description": "for: all", "options": {"file_path": "/a", "mode": "0640"}}
     device = Device.of(yaml.safe_load(entry("log/", known, declare=False)))
     assert (device.path, device.is_same(known), device.declare) == ("log", True, False)
-    assert entry("http/", {"type": "http", "options": {"uri": "https://secret@a"}}) == "{type: http, path: http, options: {uri: …}}"
+    assert (
+        entry("http/", {"type": "http", "options": {"uri": "https://secret@a"}})
+        == "{type: http, path: http, options: {uri: …}}"
+    )

@@ -13,7 +13,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refus
 NOW = 1_800_000_000
 A, B, C = (letter * 8 + "-0000-1111" for letter in "abc")
 A1, A2, B1, C1, CUT, FUTURE = (
-    SnapshotName.new("prod", identity, NOW - age).file for identity, age in ((A, 90), (A, 80), (B, 70), (C, 60), (A, 5), (A, -9999))
+    SnapshotName.new("prod", identity, NOW - age).file
+    for identity, age in ((A, 90), (A, 80), (B, 70), (C, 60), (A, 5), (A, -9999))
 )
 OTHER = SnapshotName.new("prod-2", A, NOW).file
 
@@ -42,7 +43,13 @@ def test_the_chosen_snapshot(names: list[str], wanted: str, running: str, rebuil
 @pytest.mark.parametrize(
     ("names", "wanted", "running", "rebuilt", "message"),
     [
-        ([A1, A2, B1], "latest", B, False, rf"ambiguous.*aaaaaaaa has 2 snapshots from {A1} to {A2}; ID b+ \(the running cluster\) has"),
+        (
+            [A1, A2, B1],
+            "latest",
+            B,
+            False,
+            rf"ambiguous.*aaaaaaaa has 2 snapshots from {A1} to {A2}; ID b+ \(the running cluster\) has",
+        ),
         ([A1, B1], "latest", A, False, "ambiguous"),
         ([A1, B1], "latest", "", True, "ambiguous"),
         ([A1, B1, C1], "latest", C, True, "ambiguous"),

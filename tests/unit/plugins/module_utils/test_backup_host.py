@@ -17,7 +17,12 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, record, target, timer
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, ArchiveError, RaftError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    ArchiveError,
+    RaftError,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
@@ -69,7 +74,8 @@ def test_an_upload_is_judged_by_what_is_read_back(store, tmp_path, before):
 
 
 @pytest.mark.parametrize(
-    ("before", "message"), [("echo denied >&2; exit 1", "cannot list .*: denied"), ("kill -9 $$", "was killed"), ("true", "cannot be read")]
+    ("before", "message"),
+    [("echo denied >&2; exit 1", "cannot list .*: denied"), ("kill -9 $$", "was killed"), ("true", "cannot be read")],
 )
 def test_only_a_missing_directory_counts_as_empty(store, before, message):
     assert store("""echo '[{"Name": "a.snap", "Size": 7}]'""").files() == {"a.snap": 7}
@@ -124,7 +130,9 @@ def test_the_token_goes_only_to_a_verified_server(server):
     assert server.requests == []
 
 
-@pytest.mark.parametrize(("scheme", "download", "requests"), [("https", False, 2), ("http", False, 1), ("https", True, 1)])
+@pytest.mark.parametrize(
+    ("scheme", "download", "requests"), [("https", False, 2), ("http", False, 1), ("https", True, 1)]
+)
 def test_a_redirect_is_followed_once_and_never_to_plain_http(server, scheme, download, requests):
     server.answers["a"] = (307, "", {"Location": f"{scheme}://127.0.0.1:{server.server_port}/v1/a"})
     with pytest.raises(ApiError, match="answered 307"):
@@ -156,8 +164,13 @@ def test_a_token_is_kept_only_if_it_works(server, answers, works):
 
 @pytest.fixture
 def host(tmp_path, monkeypatch, server):
-    """Provide a host whose directories are below `tmp_path`. It records the calls of systemctl, and the accounts that are removed."""
-    found = types.SimpleNamespace(check_mode=False, commands=[], requests=[], accounts=[], status=0, settings=tmp_path / "etc" / "prod")
+    """Provide a host whose directories are below `tmp_path`.
+
+    It records the calls of systemctl, and the accounts that are removed.
+    """
+    found = types.SimpleNamespace(
+        check_mode=False, commands=[], requests=[], accounts=[], status=0, settings=tmp_path / "etc" / "prod"
+    )
 
     found.shown, found.get_bin_path = "", str
 
@@ -174,7 +187,9 @@ def host(tmp_path, monkeypatch, server):
         return edited
 
     def install(program=b"program", **schedule):
-        settings = job.Settings("prod", server.api.url, server.api.ca, "", "", Schedule(**{"to": ":s3:backups", **schedule}))
+        settings = job.Settings(
+            "prod", server.api.url, server.api.ca, "", "", Schedule(**{"to": ":s3:backups", **schedule})
+        )
         return found.timer().install(settings, program, "token")
 
     for name, place in {"SETTINGS_ROOT": "etc", "STATE_ROOT": "lib", "SYSTEMD": "", "METRICS_DIR": ""}.items():
@@ -258,7 +273,8 @@ def test_the_job_uses_a_path_that_outlasts_the_version_of_python(host, tmp_path,
     host.run_command = lambda command: (status if command[0] == str(link) else 0, "", "")
     host.install()
     assert (
-        f'ExecStart="{link if chosen else os.path.realpath(sys.executable)}" ' in (tmp_path / "holdfast-snapshot-prod.service").read_text()
+        f'ExecStart="{link if chosen else os.path.realpath(sys.executable)}" '
+        in (tmp_path / "holdfast-snapshot-prod.service").read_text()
     )
 
 

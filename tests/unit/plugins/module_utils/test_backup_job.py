@@ -15,7 +15,13 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM, SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    RaftError,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive
 
 NOW, HOUR, ID = 1_800_000_000, 3600, "0123abcd-0000-1111"
@@ -123,7 +129,8 @@ def test_the_leader_stores_a_snapshot_when_one_is_due(site):
 
 
 @pytest.mark.parametrize(
-    ("replaces", "marks"), [("ffffffff-0000", {"prod-ffffffff.replaced"}), ("eeeeeeee", set()), (ID, set()), ("", set())]
+    ("replaces", "marks"),
+    [("ffffffff-0000", {"prod-ffffffff.replaced"}), ("eeeeeeee", set()), (ID, set()), ("", set())],
 )
 def test_the_snapshots_of_a_replaced_empty_cluster_are_marked_and_kept(site, replaces, marks):
     site.stored = complete(name(HOUR, cluster_id="ffffffff"))
@@ -133,7 +140,9 @@ def test_the_snapshots_of_a_replaced_empty_cluster_are_marked_and_kept(site, rep
 
 @pytest.mark.parametrize(("keep", "deleted"), [(0, []), (1, [3, 2, 1]), (3, [3]), (4, []), (9, [])])
 def test_only_this_clusters_oldest_snapshots_are_deleted(site, keep, deleted):
-    others = complete(name(9 * HOUR, cluster_id="ffffffff"), name(9 * HOUR, "prod-2"), name(-9 * HOUR), "notes") | {name(8 * HOUR)}
+    others = complete(name(9 * HOUR, cluster_id="ffffffff"), name(9 * HOUR, "prod-2"), name(-9 * HOUR), "notes") | {
+        name(8 * HOUR)
+    }
     site.stored = others | complete(*(name(hours * HOUR) for hours in (1, 2, 3)))
     site.run(keep)
     assert site.deleted == [name(hours * HOUR) + ending for hours in deleted for ending in ("", CHECKSUM)]
@@ -241,9 +250,13 @@ def test_a_time_in_the_future_does_not_hide_a_failure(site):
     assert (site.record.stored, site.metric, site.record.is_overdue(NOW)) == (0, 0, True)
 
 
-@pytest.mark.parametrize(("lifetime", "age", "renewed"), [(768 * HOUR, HOUR, False), (768 * HOUR, HOUR + 1, True), (HOUR, 901, True)])
+@pytest.mark.parametrize(
+    ("lifetime", "age", "renewed"), [(768 * HOUR, HOUR, False), (768 * HOUR, HOUR + 1, True), (HOUR, 901, True)]
+)
 def test_every_host_renews_its_token(site, lifetime, age, renewed):
-    site.answers.update({"sys/leader": {}, "auth/token/lookup-self": {"data": {"creation_ttl": lifetime, "ttl": lifetime - age}}})
+    site.answers.update(
+        {"sys/leader": {}, "auth/token/lookup-self": {"data": {"creation_ttl": lifetime, "ttl": lifetime - age}}}
+    )
     site.run()
     assert ("PUT auth/token/renew-self" in site.requests) is renewed
 

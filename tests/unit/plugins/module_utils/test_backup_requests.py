@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A test of the requests that the real rclone sends for a target, to a bucket with a narrow key, no versions, and encryption by KMS."""
+"""A test of the requests that the real rclone sends for a target, to a bucket with a narrow key, no versions, and
+encryption by KMS.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +27,19 @@ class Bucket(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         objects, (_scheme, _host, path, query, _fragment) = self.server.objects, urlsplit(self.path)
-        sent, is_list = self.rfile.read(int(self.headers.get("Content-Length") or 0)), parse_qs(query).get("prefix") == ["prod/"]
+        sent, is_list = (
+            self.rfile.read(int(self.headers.get("Content-Length") or 0)),
+            parse_qs(query).get("prefix") == ["prod/"],
+        )
         self.server.requests.append("LIST" if is_list else f"{self.command} {path.removeprefix(FOLDER)}")
         if self.command == "PUT":
             objects[path] = sent
         status, body = (200, objects[path]) if path in objects else (404 if path.startswith(FOLDER) else 403, b"")
         if is_list:
-            item = "<Contents><Key>prod/{}</Key><Size>{}</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>"
+            item = (
+                "<Contents><Key>prod/{}</Key><Size>{}</Size>"
+                "<LastModified>2026-01-01T00:00:00Z</LastModified></Contents>"
+            )
             items = "".join(item.format(name.removeprefix(FOLDER), len(content)) for name, content in objects.items())
             status, body = 200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{items}</ListBucketResult>".encode()
         elif self.command == "DELETE":
@@ -55,8 +63,16 @@ def test_a_snapshot_needs_no_other_request(tmp_path):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Bucket) as server:
         server.objects, server.requests = {}, []
         threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
-        given = {"PROVIDER": "Other", "ENDPOINT": f"http://127.0.0.1:{server.server_port}", "ACCESS_KEY_ID": "a", "SECRET_ACCESS_KEY": "b"}
-        environment = {"AWS_EC2_METADATA_DISABLED": "true", **{f"RCLONE_S3_{name}": value for name, value in given.items()}}
+        given = {
+            "PROVIDER": "Other",
+            "ENDPOINT": f"http://127.0.0.1:{server.server_port}",
+            "ACCESS_KEY_ID": "a",
+            "SECRET_ACCESS_KEY": "b",
+        }
+        environment = {
+            "AWS_EC2_METADATA_DISABLED": "true",
+            **{f"RCLONE_S3_{name}": value for name, value in given.items()},
+        }
         target = Target(Schedule.parse({"to": ":s3:backups/prod", "environment": environment}))
         try:
             target.upload(str(tmp_path / "a"), "a.snap", hashlib.sha256(b"data").hexdigest())

@@ -21,7 +21,10 @@ NOW = 1_800_000_000
     [
         ({"to": ":s3:bucket/path/"}, Schedule(":s3:bucket/path", 3600, 0)),
         ({"to": "/mnt/backups/", "every": "1d", "keep": "7"}, Schedule("/mnt/backups", 86400, 7)),
-        ({"to": "offsite:", "every": 600, "environment": {"A": True, "B": 1}}, Schedule("offsite:", 600, 0, {"A": "true", "B": "1"})),
+        (
+            {"to": "offsite:", "every": 600, "environment": {"A": True, "B": 1}},
+            Schedule("offsite:", 600, 0, {"A": "true", "B": "1"}),
+        ),
     ],
 )
 def test_valid_schedules(given: object, expected: Schedule) -> None:
@@ -73,7 +76,10 @@ def test_a_directory_that_would_lose_the_snapshots_is_refused(to: str, message: 
 def test_credentials_are_not_in_the_diff_or_in_errors() -> None:
     schedule = Schedule(":s3:b", environment={"RCLONE_S3_SECRET_ACCESS_KEY": "s3cret", "RCLONE_S3_PROVIDER": "AWS"})
     assert "s3cret" not in timer.without_environment(job.Settings("c", "u", "", "", "s", schedule).text())
-    assert Target(schedule)._reason(b"2026/01/01 00:00:00 one\n2026/01/01 00:00:01 AWS\n\trefuses s3cret") == "AWS refuses (hidden)"
+    assert (
+        Target(schedule)._reason(b"2026/01/01 00:00:00 one\n2026/01/01 00:00:01 AWS\n\trefuses s3cret")
+        == "AWS refuses (hidden)"
+    )
 
 
 def test_only_complete_snapshots_of_the_name_and_of_the_past_count() -> None:

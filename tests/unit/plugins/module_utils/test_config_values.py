@@ -65,15 +65,24 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
         ("policy", 'path "a" {}', 'path "b" {}', False),
     ],
 )
-def test_values_are_compared_by_the_type_of_the_servers_value(name: str, wanted: object, actual: object, same: bool) -> None:
+def test_values_are_compared_by_the_type_of_the_servers_value(
+    name: str, wanted: object, actual: object, same: bool
+) -> None:
     assert values.same(name, wanted, actual) is same
 
 
 @pytest.mark.parametrize(
     ("wanted", "differing"),
-    [({"token_ttl": 0}, []), ({"token_tll": 5}, ["token_tll"]), ({"token_tll": 0}, ["token_tll"]), ({"omitted": []}, [])],
+    [
+        ({"token_ttl": 0}, []),
+        ({"token_tll": 5}, ["token_tll"]),
+        ({"token_tll": 0}, ["token_tll"]),
+        ({"omitted": []}, []),
+    ],
 )
-def test_a_missing_field_differs_unless_it_is_empty_and_no_typing_error(wanted: dict[str, object], differing: list[str]) -> None:
+def test_a_missing_field_differs_unless_it_is_empty_and_no_typing_error(
+    wanted: dict[str, object], differing: list[str]
+) -> None:
     assert values.differing(wanted, {"token_ttl": 0}) == differing
 
 
@@ -95,7 +104,10 @@ def test_a_missing_field_differs_unless_it_is_empty_and_no_typing_error(wanted: 
         ([{"path": "auth/people/users/ann", "data": {"password": "s3cret"}}], "move it from data to write_only"),
         ([{"path": "sys/policies/acl/a", "data": {"polcy": "x"}}], "needs the field policy"),
         ([{"path": "sys/policy/a", "data": {"policy": 'path "a'}}], "cannot be read in line 1"),
-        ([{"path": "sys/mounts/a", "state": "absent"}, {"path": "sys/mounts/a/tune"}], "entries 1 and 2 have the same path"),
+        (
+            [{"path": "sys/mounts/a", "state": "absent"}, {"path": "sys/mounts/a/tune"}],
+            "entries 1 and 2 have the same path",
+        ),
         ([{"path": "sys/mounts/a/tune", "state": "absent"}], "cannot be absent"),
     ],
 )
@@ -107,7 +119,16 @@ def test_invalid_entries_are_refused_without_their_values(given: object, message
 
 @pytest.mark.parametrize(
     "path",
-    ["sys/mounts", "/sys/auth/", "sys/mounts/auth/x", "sys", "sys/namespaces", "sys/audit", "identity/entity/id", "auth/token/accessors"],
+    [
+        "sys/mounts",
+        "/sys/auth/",
+        "sys/mounts/auth/x",
+        "sys",
+        "sys/namespaces",
+        "sys/audit",
+        "identity/entity/id",
+        "auth/token/accessors",
+    ],
 )
 def test_some_paths_are_never_pruned(path: str) -> None:
     with pytest.raises(RaftError, match="cannot be pruned"):
@@ -123,7 +144,12 @@ def test_some_paths_are_never_pruned(path: str) -> None:
         ("postgresql://db/a?password=S3cret&user=u", "postgresql://db/a?password=*&user=u"),
         *(
             (text, text)
-            for text in ("postgresql://{{username}}:{{password}}@db/a", "http://a:80/b@c", "password={{password}}", "ann@b.example")
+            for text in (
+                "postgresql://{{username}}:{{password}}@db/a",
+                "http://a:80/b@c",
+                "password={{password}}",
+                "ann@b.example",
+            )
         ),
         ("host=a%20password=secret", "host=a%20password=*"),
     ],

@@ -26,7 +26,9 @@ def not_on_ec2(monkeypatch):
 
 @pytest.fixture
 def service():
-    """Provide a server that records its requests in `asked`, and gives the `answers` by path, or else `answers[None]`."""
+    """Provide a server that records its requests in `asked`, and gives the `answers` by path, or else
+    `answers[None]`.
+    """
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
@@ -76,9 +78,14 @@ def test_only_the_seals_own_requests_reach_transit(service, path, forwarded):
     assert (status, sent) == ((200, [(forwarded, "s3cret", "a")]) if forwarded else (403, []))
 
 
-@pytest.mark.parametrize(("action", "status"), [("TrentService.Decrypt", 200), ("TrentService.ScheduleKeyDeletion", 403), ("", 403)])
+@pytest.mark.parametrize(
+    ("action", "status"), [("TrentService.Decrypt", 200), ("TrentService.ScheduleKeyDeletion", 403), ("", 403)]
+)
 def test_only_the_seals_own_requests_reach_kms(service, action, status):
-    assert (relay.Relay(kms(service.url, **KEYS)).respond("/", action, b"{}").status, len(service.asked)) == (status, int(status == 200))
+    assert (relay.Relay(kms(service.url, **KEYS)).respond("/", action, b"{}").status, len(service.asked)) == (
+        status,
+        int(status == 200),
+    )
 
 
 def test_the_sandbox_gets_no_credentials(service):
@@ -88,7 +95,11 @@ def test_the_sandbox_gets_no_credentials(service):
 @pytest.mark.parametrize(
     ("answer", "status", "failure"),
     [
-        ((400, '{"errors": ["cipher: message authentication failed"], "__type": "InvalidCiphertextException"}'), 400, ""),
+        (
+            (400, '{"errors": ["cipher: message authentication failed"], "__type": "InvalidCiphertextException"}'),
+            400,
+            "",
+        ),
         ((403, '{"errors": ["permission denied"]}'), 502, "answered 403 (permission denied)"),
         ((503, "<html>"), 502, "answered 503"),
     ],
@@ -124,8 +135,12 @@ def test_an_invalid_token_is_not_quoted(service):
 
 
 def test_the_hosts_seal_counts_before_the_inventorys(service, tmp_path):
-    (tmp_path / "a.hcl").write_text(f'seal "transit" {{\n address = "{service.url}"\n mount_path = "host"\n key_name = "k"\n}}')
-    key_service("transit", Settings.of_files("bao", [str(tmp_path / "a.hcl")], {}), {"transit": {"mount_path": "inventory"}}).check()
+    (tmp_path / "a.hcl").write_text(
+        f'seal "transit" {{\n address = "{service.url}"\n mount_path = "host"\n key_name = "k"\n}}'
+    )
+    key_service(
+        "transit", Settings.of_files("bao", [str(tmp_path / "a.hcl")], {}), {"transit": {"mount_path": "inventory"}}
+    ).check()
     assert service.asked[0][0] == "/v1/host/encrypt/k"
 
 
@@ -133,22 +148,34 @@ def test_the_hosts_seal_counts_before_the_inventorys(service, tmp_path):
 def test_where_aws_credentials_come_from(service, tmp_path, source):
     (tmp_path / "credentials").write_text("[own]\naws_access_key_id = AKIA2\naws_secret_access_key = b%\n")
     roles = "/latest/meta-data/iam/security-credentials/"
-    service.answers.update({roles: (200, "a\n"), f"{roles}a": (200, '{"AccessKeyId": "AKIA2", "SecretAccessKey": "b", "Token": "c"}')})
+    service.answers.update(
+        {roles: (200, "a\n"), f"{roles}a": (200, '{"AccessKeyId": "AKIA2", "SecretAccessKey": "b", "Token": "c"}')}
+    )
     environment = {
         "environment": {"AWS_ACCESS_KEY_ID": "AKIA2", "AWS_SECRET_ACCESS_KEY": "b"},
         "file": {"AWS_SHARED_CREDENTIALS_FILE": str(tmp_path / "credentials"), "AWS_PROFILE": "own"},
         "role": {"AWS_EC2_METADATA_SERVICE_ENDPOINT": service.url},
         "disabled role": {"AWS_EC2_METADATA_SERVICE_ENDPOINT": service.url, "AWS_EC2_METADATA_DISABLED": "true"},
     }.get(source)
-    with pytest.raises(Refused, match="no AWS credentials") if source in ("disabled role", "none") else contextlib.nullcontext():
+    with (
+        pytest.raises(Refused, match="no AWS credentials")
+        if source in ("disabled role", "none")
+        else contextlib.nullcontext()
+    ):
         kms(service.url, environment).check()
         assert "Credential=AKIA2/" in service.asked[-1][1]["Authorization"]
 
 
 @pytest.mark.parametrize("session_token", ["", "temporary"])
 def test_the_signature_is_that_of_botocore(session_token):
-    auth, awsrequest, credentials = (pytest.importorskip(f"botocore.{name}") for name in ("auth", "awsrequest", "credentials"))
-    headers = {"host": "kms.eu-west-1.amazonaws.com", "content-type": "application/x-amz-json-1.1", "x-amz-target": "TrentService.Decrypt"}
+    auth, awsrequest, credentials = (
+        pytest.importorskip(f"botocore.{name}") for name in ("auth", "awsrequest", "credentials")
+    )
+    headers = {
+        "host": "kms.eu-west-1.amazonaws.com",
+        "content-type": "application/x-amz-json-1.1",
+        "x-amz-target": "TrentService.Decrypt",
+    }
     request = awsrequest.AWSRequest("POST", f"https://{headers['host']}/", headers, b'{"a": 1}')
     auth.SigV4Auth(credentials.Credentials("AKIA1", "s3cret", session_token), "kms", "eu-west-1").add_auth(request)
     now = datetime.datetime.strptime(request.headers["X-Amz-Date"], "%Y%m%dT%H%M%S%z").timestamp()

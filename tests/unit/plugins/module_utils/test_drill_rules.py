@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's rules that need no server: memory limits, the choice of a snapshot and of seal keys, and the comparison of data."""
+"""The drill's rules that need no server: memory limits, the choice of a snapshot and of seal keys, and the comparison
+of data.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +25,26 @@ LOST, REBUILT = SnapshotName(NOW - 900, "a", "11111111"), SnapshotName(NOW - 60,
     [
         ("0::/a/b", {}, 1024000),
         ("0::/a/b", {"a/b/memory.max": "max", "a/b/memory.current": "100"}, 1024000),
-        ("0::/a/b", {"a/b/memory.max": "900", "a/b/memory.current": "100", "a/memory.max": "500", "a/memory.current": "200"}, 300),
-        ("0::/a", {"a/memory.high": "500", "a/memory.current": "450", "a/memory.stat": "shmem 90\nactive_file 5\ninactive_file 20\n"}, 75),
+        (
+            "0::/a/b",
+            {"a/b/memory.max": "900", "a/b/memory.current": "100", "a/memory.max": "500", "a/memory.current": "200"},
+            300,
+        ),
+        (
+            "0::/a",
+            {
+                "a/memory.high": "500",
+                "a/memory.current": "450",
+                "a/memory.stat": "shmem 90\nactive_file 5\ninactive_file 20\n",
+            },
+            75,
+        ),
         ("0::/", {"memory.max": "500", "memory.current": "600"}, 0),
-        ("4:memory:/docker/1\n0::/", {"memory/memory.limit_in_bytes": "500", "memory/memory.usage_in_bytes": "100"}, 400),
+        (
+            "4:memory:/docker/1\n0::/",
+            {"memory/memory.limit_in_bytes": "500", "memory/memory.usage_in_bytes": "100"},
+            400,
+        ),
     ],
 )
 def test_the_tightest_memory_limit_counts(tmp_path: pathlib.Path, group: str, files: dict[str, str], free: int) -> None:
@@ -79,7 +97,11 @@ def test_the_data_must_be_as_new_as_the_name() -> None:
 
 @pytest.mark.parametrize(
     ("key_id", "keys"),
-    [("new", [("new", "1"), ("old", "2")]), ("old", [("old", "2"), ("new", "1")]), ("own", [("own", "1"), ("old", "2")])],
+    [
+        ("new", [("new", "1"), ("old", "2")]),
+        ("old", [("old", "2"), ("new", "1")]),
+        ("own", [("own", "1"), ("old", "2")]),
+    ],
 )
 def test_the_seal_key_of_the_snapshot_comes_first(key_id: str, keys: list[tuple[str, str]]) -> None:
     assert list(seal_keys_for(key_id, {"new": "1", "old": "2"}).items()) == keys
@@ -88,7 +110,9 @@ def test_the_seal_key_of_the_snapshot_comes_first(key_id: str, keys: list[tuple[
 
 
 def contents(hashes: dict[str, bytes], *policies: str) -> Contents:
-    return Contents({"mounts": set(), "auth_methods": set(), "policies": set(policies)}, hashes=hashes, expiring={"b": 1.0})
+    return Contents(
+        {"mounts": set(), "auth_methods": set(), "policies": set(policies)}, hashes=hashes, expiring={"b": 1.0}
+    )
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents impo
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.program import places
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import Report
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound, RaftError, Refused, Sealed
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    RaftError,
+    Refused,
+    Sealed,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
 
 SEAL = Seal.make(1, 1)
@@ -36,7 +43,10 @@ def snapshot(seal="shamir", product="openbao"):
 
 @pytest.fixture
 def drill(monkeypatch, capsys):
-    """Provide a function that runs the host's program, and returns its report. `drill.sent` has what the sandbox was given."""
+    """Provide a function that runs the host's program, and returns its report.
+
+    `drill.sent` has what the sandbox was given.
+    """
     monkeypatch.setattr(host, "_end_with_the_controller", lambda: None)
     monkeypatch.setattr(host.resource, "setrlimit", lambda *_limit: None)
     monkeypatch.setattr(host.pathlib.Path, "write_text", lambda *_text, **_options: None)
@@ -49,14 +59,20 @@ def drill(monkeypatch, capsys):
             run.sent += [order, {name: file.seek(0) or file.read() for name, file in files.items()}]
             return found
 
-        target = types.SimpleNamespace(place="/backups", files=lambda: stored, download=lambda _name, write: str(write(content)))
+        target = types.SimpleNamespace(
+            place="/backups", files=lambda: stored, download=lambda _name, write: str(write(content))
+        )
         sent = b"" if stored else content
         source = {"schedule": SCHEDULE, "snapshot": ""} if stored else {}
-        order = dataclasses.replace(ORDER, **{"sizes": {"snapshot": len(sent), "package": len(package_content)}, **source, **changes})
+        order = dataclasses.replace(
+            ORDER, **{"sizes": {"snapshot": len(sent), "package": len(package_content)}, **source, **changes}
+        )
         monkeypatch.setattr(host, "Target", lambda _schedule: target)
         monkeypatch.setattr(sandbox, "run", in_sandbox)
         monkeypatch.setattr(memory, "available", lambda: free)
-        monkeypatch.setattr(sys, "stdin", types.SimpleNamespace(buffer=io.BytesIO(order.line() + sent + package_content)))
+        monkeypatch.setattr(
+            sys, "stdin", types.SimpleNamespace(buffer=io.BytesIO(order.line() + sent + package_content))
+        )
         host.main(io.BytesIO())
         output = capsys.readouterr().out
         assert "s3cret" not in output
@@ -88,7 +104,11 @@ def drill(monkeypatch, capsys):
         ({"free": memory.BASE + memory.MIB}, "passed", ""),
         ({"free": memory.BASE}, "refused", "MiB of memory"),
         ({"content": archive(SEAL.state() * 200, "key"), "free": memory.BASE + 300_000}, "refused", "MiB of memory"),
-        ({"free": memory.BASE + memory.MIB, "package": "bao.zip", "package_content": b"new"}, "refused", "MiB of memory"),
+        (
+            {"free": memory.BASE + memory.MIB, "package": "bao.zip", "package_content": b"new"},
+            "refused",
+            "MiB of memory",
+        ),
     ],
 )
 def test_the_verdict(drill, given, verdict, reason):
@@ -114,13 +134,20 @@ def test_the_sandbox_gets_the_files_and_its_findings_are_reported(drill):
 
 @pytest.mark.parametrize(
     ("age", "data_age", "secrets", "reason"),
-    [(600, 600, 3, ""), (7300, 7300, 3, "overdue"), (600, 4200, 3, "older than its name says"), (600, 600, 0, "rebuilt, empty cluster")],
+    [
+        (600, 600, 3, ""),
+        (7300, 7300, 3, "overdue"),
+        (600, 4200, 3, "older than its name says"),
+        (600, 600, 0, "rebuilt, empty cluster"),
+    ],
 )
 def test_a_scheduled_snapshot_must_be_the_backup_that_the_operator_needs(drill, age, data_age, secrets, reason):
     now = int(time.time())
     own, lost = SnapshotName(now - age, "prod", "aaaaaaaa").file, SnapshotName(now - 9000, "prod", "bbbbbbbb").file
     stored = {own: 100, lost: 150, own + CHECKSUM: 1, lost + CHECKSUM: 1}
-    report = drill(found={**RESTORED, "counts": {"secrets": secrets}, "begun": now - data_age}, stored=stored, running="aaaaaaaa")
+    report = drill(
+        found={**RESTORED, "counts": {"secrets": secrets}, "begun": now - data_age}, stored=stored, running="aaaaaaaa"
+    )
     assert (report.verdict, report.file) == ("failed" if reason else "passed", own)
     assert reason in report.reason
     assert report.age_seconds >= age
@@ -158,7 +185,13 @@ def test_the_sandbox_shares_nothing_and_can_write_to_nothing():
         ("echo 'bwrap: no permission' >&2; exit 1", {}, 1 << 40, Refused, "cannot be created"),
         ("echo '{}'; kill -9 $$", {}, 1 << 40, Refused, "ended early"),
         ("echo 'OSError: [Errno 28] No space left on device' >&2; exit 1", {}, 1 << 40, Refused, "limit of the host"),
-        ("echo 'python: libz.so.1: cannot open shared object file' >&2; exit 127", {}, 1 << 40, Refused, "limit of the host"),
+        (
+            "echo 'python: libz.so.1: cannot open shared object file' >&2; exit 127",
+            {},
+            1 << 40,
+            Refused,
+            "limit of the host",
+        ),
         ("echo '{}'; echo 'KeyError: data' >&2; exit 1", {}, 1 << 40, RaftError, "ended early: KeyError"),
         ("exec sleep 60", {"timeout": 0}, 1 << 40, RaftError, "was stopped after 0 s"),
         ("exec sleep 60", {}, 0, Refused, "ran short of memory"),
@@ -219,13 +252,20 @@ def test_a_secret_that_cannot_be_read_fails_the_drill(changes, path):
 
 
 def test_a_deleted_version_and_a_sealed_namespace_are_excused():
-    changes = {"kv/data/a": None, **version(PAST), "sys/namespaces/": {"keys": ["team/"]}, "team/sys/mounts": Sealed("", 503, "")}
+    changes = {
+        "kv/data/a": None,
+        **version(PAST),
+        "sys/namespaces/": {"keys": ["team/"]},
+        "team/sys/mounts": Sealed("", 503, ""),
+    }
     found = Reader(Api(changes)).read()
     assert (found.secrets, found.sealed) == (0, ["team/"])
 
 
 def test_namespaces_are_read():
-    found = Reader(Api({"sys/namespaces/": {"keys": ["team/"]}, **{f"team/{path}": data for path, data in ANSWERS.items()}})).read()
+    found = Reader(
+        Api({"sys/namespaces/": {"keys": ["team/"]}, **{f"team/{path}": data for path, data in ANSWERS.items()}})
+    ).read()
     assert found.counts == {"secrets": 2, "mounts": 2, "auth_methods": 2, "policies": 2}
 
 
@@ -263,8 +303,12 @@ def test_an_upgrade_may_add_objects(restored):
     assert (found["version"], found["upgrade"]) == ("2.6.2", {"version": "2.7.0", "added": ["policy new"]})
 
 
-@pytest.mark.parametrize(("log", "refused"), [("[ERROR] core: failed to audit request", True), ("[ERROR] storage is corrupt", False)])
-def test_only_an_audit_device_excuses_a_server_that_does_not_answer(restored, tmp_path, monkeypatch, capsys, log, refused):
+@pytest.mark.parametrize(
+    ("log", "refused"), [("[ERROR] core: failed to audit request", True), ("[ERROR] storage is corrupt", False)]
+)
+def test_only_an_audit_device_excuses_a_server_that_does_not_answer(
+    restored, tmp_path, monkeypatch, capsys, log, refused
+):
     restored.api = Api({"sys/mounts": ApiError("", 500, "")})
     (tmp_path / inside.LOG).write_text(log)
     monkeypatch.setattr(inside, "_discard_syslog", lambda: None)
@@ -285,7 +329,10 @@ def test_the_drill_uses_the_program_that_the_server_runs(tmp_path, monkeypatch):
         (tmp_path / name).mkdir()
         (tmp_path / name / "bao").touch(0o755)
     monkeypatch.setattr(program, "text_of", lambda _path: f"/bin/sh\0{tmp_path}/old/bao\0server")
-    assert [program.executable(server(pid)) for pid in (os.getpid(), 0)] == [f"{tmp_path}/old/bao", f"{tmp_path}/new/bao"]
+    assert [program.executable(server(pid)) for pid in (os.getpid(), 0)] == [
+        f"{tmp_path}/old/bao",
+        f"{tmp_path}/new/bao",
+    ]
 
 
 @pytest.mark.parametrize("output", ["", "Consul v1.20.0"])

@@ -50,7 +50,9 @@ def test_the_drill_skips_a_deleted_version():
     assert read(PAST, readable=False).secrets == 0
 
 
-@pytest.mark.parametrize("later", [{"deletion_time": FUTURE, "listed": False}, {"deletion_time": PAST, "readable": False}])
+@pytest.mark.parametrize(
+    "later", [{"deletion_time": FUTURE, "listed": False}, {"deletion_time": PAST, "readable": False}]
+)
 def test_a_rehearsal_fails_if_a_version_is_lost_before_its_deletion_time(later):
     with pytest.raises(RaftError, match=r"differ: kv/app \(version 1\)"):
         read(FUTURE).check_kept_in(read(**later))
@@ -116,8 +118,12 @@ def error(status, text):
     return ApiError(text, status, "kv/", [text])
 
 
-UPGRADING = error(400, "Upgrading from non-versioned to versioned data. This backend will be unavailable for a brief period")
-WAITING = error(400, "Waiting for the primary to upgrade from non-versioned to versioned data. This backend will be unavailable")
+UPGRADING = error(
+    400, "Upgrading from non-versioned to versioned data. This backend will be unavailable for a brief period"
+)
+WAITING = error(
+    400, "Waiting for the primary to upgrade from non-versioned to versioned data. This backend will be unavailable"
+)
 RATE_LIMIT = error(429, 'request path "kv/metadata/": rate limit quota exceeded')
 
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of what the check before a move refuses, and of what the proof reads and excuses, on a Vault that is a table of answers."""
+"""Tests of what the check before a move refuses, and of what the proof reads and excuses, on a Vault that is a table of
+answers.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +35,10 @@ ANSWERS = {
 
 
 class Vault(reader.Reader):
-    """A reader of `ANSWERS` with `changes`. A tuple is an error's status and message, and any other path is not found."""
+    """A reader of `ANSWERS` with `changes`.
+
+    A tuple is an error's status and message, and any other path is not found.
+    """
 
     def __init__(self, changes=(), product="Vault", version="1.21.4"):
         self.answers = {**ANSWERS, **dict(changes)}
@@ -74,7 +79,11 @@ def mounted(path, kind, **more):
 
 
 def templated(template, capability="deny"):
-    return {f"{POLICIES}web": {"policy": f'path "a/{{{{identity.{template}}}}}" {{ capabilities = ["{capability}"] }}\n{RULES}'}}
+    return {
+        f"{POLICIES}web": {
+            "policy": f'path "a/{{{{identity.{template}}}}}" {{ capabilities = ["{capability}"] }}\n{RULES}'
+        }
+    }
 
 
 def entity(name="ann", alias="ann", **more):
@@ -83,7 +92,11 @@ def entity(name="ann", alias="ann", **more):
 
 
 def database(plugin):
-    return {**mounted("db/", "database"), "db/config/": {"keys": ["main"]}, "db/config/main": {"plugin_name": f"{plugin}-database-plugin"}}
+    return {
+        **mounted("db/", "database"),
+        "db/config/": {"keys": ["main"]},
+        "db/config/main": {"plugin_name": f"{plugin}-database-plugin"},
+    }
 
 
 def user(**fields):
@@ -99,11 +112,17 @@ def document(path, **defaults):
     post = {"requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/Request"}}}}}
     fields = {name: {"default": value} for name, value in defaults.items()}
     listed = {f"/{path.partition('{')[0]}": {"get": {"parameters": [{"name": "list"}]}}} if "{" in path else {}
-    return {"paths": {f"/{path}": {"get": {}, "post": post}, **listed}, "components": {"schemas": {"Request": {"properties": fields}}}}
+    return {
+        "paths": {f"/{path}": {"get": {}, "post": post}, **listed},
+        "components": {"schemas": {"Request": {"properties": fields}}},
+    }
 
 
 def declares(**fields):
-    return {**user(**fields), "auth/people/?help": document("users/{name}", token_ttl=None, new_limit=None, new_guard=True)}
+    return {
+        **user(**fields),
+        "auth/people/?help": document("users/{name}", token_ttl=None, new_limit=None, new_guard=True),
+    }
 
 
 GROUP = {"identity/group/id/": {"keys": ["g1"]}, "identity/group/id/g1": {"id": "g1", "name": "web/eu"}}
@@ -132,12 +151,20 @@ SUBSCRIBES = {f"{POLICIES}web": {"policy": RULES.replace("read", "subscribe")}}
         ({"sys/seal-status": {"storage_type": "raft", "migration": True}}, {}, "in the middle of a seal migration"),
         ({}, {"version": "1.21.4+ent"}, "Vault Enterprise"),
         ({}, {"version": "1.21.4+ent", "to": "vault"}, ""),
-        ({"sys/plugins/catalog": {"detailed": [{"name": "own", "type": "auth", "builtin": False}]}}, {}, "the external plugin own"),
+        (
+            {"sys/plugins/catalog": {"detailed": [{"name": "own", "type": "auth", "builtin": False}]}},
+            {},
+            "the external plugin own",
+        ),
         (SUBSCRIBES, {}, "has subscribe in line 1"),
         (SUBSCRIBES, {"to": "vault"}, ""),
         (mounted("aws/", "aws"), {}, "OpenBao cannot serve aws/"),
         (mounted("aws/", "aws"), {"leave_behind": ["aw"]}, "OpenBao cannot serve aws/"),
-        ({"sys/auth": {"hub/": {"type": "github", "accessor": "auth_2"}}}, {"leave_behind": ["hub"]}, "OpenBao cannot serve auth/hub/"),
+        (
+            {"sys/auth": {"hub/": {"type": "github", "accessor": "auth_2"}}},
+            {"leave_behind": ["hub"]},
+            "OpenBao cannot serve auth/hub/",
+        ),
         (database("mssql"), {}, "uses mssql-database-plugin"),
         (database("postgresql"), {}, ""),
         (mounted("agent-registry/", "agent_registry"), {}, ""),
@@ -159,12 +186,20 @@ SUBSCRIBES = {f"{POLICIES}web": {"policy": RULES.replace("read", "subscribe")}}
         ({**templated("entity.aliases.auth_1.name"), **entity(alias="a+b")}, {}, "is a deny rule"),
         ({**templated("groups.ids.g1.name"), **GROUP}, {}, "group web/eu. One of them is a deny rule"),
         ({**OF_ALIAS, **user(alias_metadata={"team": "web"})}, {}, "needs the alias_metadata of auth/people/users/ann"),
-        ({**templated("entity.aliases.auth_1.custom_metadata.team", "read"), **user(alias_metadata={"team": "web"})}, {}, ""),
+        (
+            {**templated("entity.aliases.auth_1.custom_metadata.team", "read"), **user(alias_metadata={"team": "web"})},
+            {},
+            "",
+        ),
         ({}, {"product": "holdfast", "version": "0.2.0"}, ""),
         ({**OF_ALIAS, **user(alias_metadata={"site": "eu"})}, {}, ""),
         ({**templated("entity.aliases.auth_2.custom_metadata.team"), **user(alias_metadata={"team": "web"})}, {}, ""),
         ({**OF_ALIAS, **APPROLE}, {}, "needs the alias_metadata of auth/apps/role/web"),
-        (templated("entity.name", "read"), {"product": "holdfast", "version": "0.2.0"}, "ignores rules with identity templates"),
+        (
+            templated("entity.name", "read"),
+            {"product": "holdfast", "version": "0.2.0"},
+            "ignores rules with identity templates",
+        ),
         (templated("entity.name", "read"), {"product": "holdfast", "version": "0.3.0"}, ""),
     ],
 )
@@ -190,9 +225,15 @@ def test_only_accepted_mounts_that_openbao_cannot_serve_are_removed():
     ("changes", "note"),
     [
         ({SELF: {"policies": ["root"], "ttl": 600}}, "expires in 10 minutes"),
-        ({"sys/mounts/sys/tune": {"default_lease_ttl": DEFAULT_TTL_S, "max_lease_ttl": 60}}, "sets max_lease_ttl to 60"),
+        (
+            {"sys/mounts/sys/tune": {"default_lease_ttl": DEFAULT_TTL_S, "max_lease_ttl": 60}},
+            "sets max_lease_ttl to 60",
+        ),
         ({"sys/locked-users": {"total": 2}}, "may be able to log in again after the move: 2"),
-        ({"identity/oidc/role/": {"keys": ["r"]}, "identity/oidc/config": {"issuer": ""}}, "set issuer in identity/oidc/config"),
+        (
+            {"identity/oidc/role/": {"keys": ["r"]}, "identity/oidc/config": {"issuer": ""}},
+            "set issuer in identity/oidc/config",
+        ),
         ({"identity/oidc/client/": {"keys": ["c"]}}, "An OIDC provider without an issuer"),
         ({**templated("entity.name", "read"), **entity("a/b")}, "allow_slashes_in_identity_templates"),
     ],
@@ -219,14 +260,26 @@ def token(**fields):
 
 
 def secret(data, deletion_time=""):
-    stored = {"kv/config": {}, "kv/metadata/": {"keys": ["a"]}, "kv/metadata/a": {"versions": {"1": {"deletion_time": deletion_time}}}}
+    stored = {
+        "kv/config": {},
+        "kv/metadata/": {"keys": ["a"]},
+        "kv/metadata/a": {"versions": {"1": {"deletion_time": deletion_time}}},
+    }
     return {**mounted("kv/", "kv", options={"version": "2"}), **stored, "kv/data/a": data}
 
 
 def secret_id(expiration_time):
     role = "auth/apps/role/web"
-    listed = {f"{role}/secret-id/": {"keys": ["acc"]}, f"{role}/secret-id-accessor/lookup": {"expiration_time": expiration_time}}
-    stored = {"sys/auth": {"apps/": {"type": "approle"}}, "auth/apps/role/": {"keys": ["web"]}, role: {}, f"{role}/role-id": {}}
+    listed = {
+        f"{role}/secret-id/": {"keys": ["acc"]},
+        f"{role}/secret-id-accessor/lookup": {"expiration_time": expiration_time},
+    }
+    stored = {
+        "sys/auth": {"apps/": {"type": "approle"}},
+        "auth/apps/role/": {"keys": ["web"]},
+        role: {},
+        f"{role}/role-id": {},
+    }
     return {**stored, **(listed if expiration_time else {})}
 
 
@@ -242,8 +295,16 @@ IDENTITY = mounted("identity/", "identity")
         ({**token(), LOOKUP: (403, "permission denied")}, {}, [LOOKUP]),
         ({**token(entity_id="disabled"), **INVALID}, {}, []),
         ({**token(), **INVALID}, {}, ["sys/capabilities-accessor"]),
-        ({**token(entity_id="e1"), "sys/capabilities-accessor": (500, "internal error")}, {}, ["sys/capabilities-accessor"]),
-        ({**token(entity_id="e1"), "sys/capabilities-accessor": (400, "bad request")}, {}, ["sys/capabilities-accessor"]),
+        (
+            {**token(entity_id="e1"), "sys/capabilities-accessor": (500, "internal error")},
+            {},
+            ["sys/capabilities-accessor"],
+        ),
+        (
+            {**token(entity_id="e1"), "sys/capabilities-accessor": (400, "bad request")},
+            {},
+            ["sys/capabilities-accessor"],
+        ),
         (secret((404,), PAST), {}, []),
         (secret((404,), FUTURE), {}, ["kv/data/a"]),
         (secret((500,), PAST), {}, ["kv/data/a"]),
@@ -261,7 +322,12 @@ def test_which_errors_the_proof_excuses(changes, given, unreadable):
 
 def jwt_role(**fields):
     declared = {"auth/ci/?help": document("role/{name}", on_by_default=True, leeway="1m30s")}
-    return {"sys/auth": {"ci/": {"type": "jwt"}}, "auth/ci/role/": {"keys": ["web"]}, "auth/ci/role/web": fields, **declared}
+    return {
+        "sys/auth": {"ci/": {"type": "jwt"}},
+        "auth/ci/role/": {"keys": ["web"]},
+        "auth/ci/role/web": fields,
+        **declared,
+    }
 
 
 def new_path(path, kind="totp", **fields):
@@ -310,10 +376,20 @@ DROPPED = {"log_in_again": [{"name": name} for name in ("acc", "auth/apps/role/w
         (secret({"data": {"v": ["a", "b"]}}), secret({"data": {"v": ["b", "a"]}}), {}, ["kv/a"]),
         (jwt_role(bound_subject="ci"), jwt_role(bound_subject=""), {}, ["auth/ci/role/web"]),
         (jwt_role(bound_subject="ci"), jwt_role(bound_subject="ci", only_new=True), {}, []),
-        (jwt_role(issuer=""), jwt_role(issuer="a"), {"changed_settings": [{"name": "auth/ci/role/web", "field": "issuer"}]}, []),
+        (
+            jwt_role(issuer=""),
+            jwt_role(issuer="a"),
+            {"changed_settings": [{"name": "auth/ci/role/web", "field": "issuer"}]},
+            [],
+        ),
         (jwt_role(only_old=True), jwt_role(), {}, ["auth/ci/role/web"]),
         (jwt_role(only_old=True), jwt_role(), {"accepted": ["auth/ci/role/web:only_old"]}, []),
-        (jwt_role(only_old=True, other=1), jwt_role(), {"accepted": ["auth/ci/role/web:only_old"]}, ["auth/ci/role/web"]),
+        (
+            jwt_role(only_old=True, other=1),
+            jwt_role(),
+            {"accepted": ["auth/ci/role/web:only_old"]},
+            ["auth/ci/role/web"],
+        ),
         (jwt_role(only_old=False, empty="", none=None, zero=0), jwt_role(), {}, []),
         (jwt_role(on_by_default=True, leeway=90), jwt_role(), {}, []),
         (jwt_role(on_by_default=False), jwt_role(), {}, ["auth/ci/role/web"]),
@@ -335,7 +411,11 @@ DROPPED = {"log_in_again": [{"name": name} for name in ("acc", "auth/apps/role/w
         (logged_in("holdfast-canary-1-userpass", "people"), IDENTITY, {}, ["identity/entity/id/e1"]),
         (group(["e1"], type="external"), group([], type="external"), {}, []),
         (group(["e1"], type="internal"), group([], type="internal"), {}, ["identity/group/id/g1"]),
-        (*(group(members, type="external", alias={"name": "web"}) for members in (["e1"], [])), {}, ["identity/group/id/g1"]),
+        (
+            *(group(members, type="external", alias={"name": "web"}) for members in (["e1"], [])),
+            {},
+            ["identity/group/id/g1"],
+        ),
         (secret({"data": {"v": "1"}}, PAST), secret((404,), PAST), {}, []),
         (audit_device("1"), audit_device("2"), {}, ["sys/audit/file/"]),
         (CEILING, {}, {}, [f"{POLICIES}default-ceiling"]),

@@ -62,7 +62,9 @@ def left(name: str, accepted: bool = True) -> dict[str, t.Any]:
     ],
 )
 def test_what_is_a_difference(old: Item | None, new: Item | None, report: dict[str, t.Any], equal: bool) -> None:
-    before, after = (Inventory(product, "", items=[item] if item else []) for product, item in (("vault", old), ("holdfast", new)))
+    before, after = (
+        Inventory(product, "", items=[item] if item else []) for product, item in (("vault", old), ("holdfast", new))
+    )
     assert len(Comparison(before, after, Expected.of(report), NOW).differences) == (not equal)
 
 
@@ -84,7 +86,9 @@ def test_settings_are_compared_by_meaning(old: object, new: object, equal: bool)
 
 
 def test_a_field_is_ignored_only_between_different_products() -> None:
-    before, after = (Inventory("openbao", "", items=[item]) for item in (USER._replace(fields={"alias_metadata": "1"}), USER))
+    before, after = (
+        Inventory("openbao", "", items=[item]) for item in (USER._replace(fields={"alias_metadata": "1"}), USER)
+    )
     assert len(Comparison(before, after, Expected(), NOW).differences) == 1
 
 
@@ -92,11 +96,16 @@ def test_policies_are_scanned() -> None:
     assert sample_paths('path "a/+/b*" {}\n# path "c" {}\npath "d/{{identity.entity.id}}" {}') == ["a/x/bx"]
     assert sample_paths('path "sys/seal" {} path "sys/Mounts" {} path "kv/Web/" {}') == ["kv/Web/", "sys/seal"]
     assert sample_paths('{"path": {"a/*": {"capabilities": ["read"]}}}') == ["a/x"]
-    policy = 'path "subscribe" { /* subscribe_event_types = []\n*/ capabilities = ["read",\n"subscribe"]\nsubscribe_event_types = ["*"] }'
+    policy = (
+        'path "subscribe" { /* subscribe_event_types = []\n*/ capabilities = ["read",\n"subscribe"]\n'
+        'subscribe_event_types = ["*"] }'
+    )
     assert unknown_to_openbao(policy) == [(3, "subscribe"), (4, "subscribe_event_types")]
 
 
-@pytest.mark.parametrize("content", ["", "[]", '{"format": 1, "items": []}', '{"format": 1, "product": "vault", "items": [["a"'])
+@pytest.mark.parametrize(
+    "content", ["", "[]", '{"format": 1, "items": []}', '{"format": 1, "product": "vault", "items": [["a"']
+)
 def test_a_damaged_inventory_is_refused(content: str, tmp_path: pathlib.Path) -> None:
     (tmp_path / "file").write_text(content)
     with pytest.raises(RaftError, match="is damaged"):
@@ -161,8 +170,12 @@ def surveyed(client: Client) -> tuple[Inventory, dict[str, str]]:
 
 
 @pytest.mark.parametrize("status", [404, 500])
-@pytest.mark.parametrize("path", ["kv/metadata/", "kv/metadata/a", "kv/data/a", "auth/token/lookup-accessor", "sys/audit"])
-def test_an_error_is_not_an_empty_answer(client: Client, monkeypatch: pytest.MonkeyPatch, path: str, status: int) -> None:
+@pytest.mark.parametrize(
+    "path", ["kv/metadata/", "kv/metadata/a", "kv/data/a", "auth/token/lookup-accessor", "sys/audit"]
+)
+def test_an_error_is_not_an_empty_answer(
+    client: Client, monkeypatch: pytest.MonkeyPatch, path: str, status: int
+) -> None:
     monkeypatch.setattr(Handler, "broken", {path: status})
     assert surveyed(client)[1] == {path: f"cannot be read (status {status})"}
 
@@ -177,7 +190,11 @@ def test_every_digit_of_a_secret_counts(client: Client, monkeypatch: pytest.Monk
 
 def test_a_bulk_connection_verifies_the_server(client: Client) -> None:
     ca = client.settings.ca_cert
-    for settings, status in ((Settings(ca_cert=ca), 200), (Settings(), 0), (Settings(ca_cert=ca, tls_server_name="other.test"), 0)):
+    for settings, status in (
+        (Settings(ca_cert=ca), 200),
+        (Settings(), 0),
+        (Settings(ca_cert=ca, tls_server_name="other.test"), 0),
+    ):
         connection = BulkConnection(client.url, settings)
         assert connection.request("GET", "sys/health", None)[0] == status
         connection.close()

@@ -30,7 +30,9 @@ NEW, OLD = "sys/rotate/root", "sys/rekey"
         ("1.15.6", {"build_date": "2024-02-28T00:00:00Z"}, "Vault", OLD),
     ],
 )
-def test_the_product_is_detected_from_the_seal_status(version: str, more: dict[str, t.Any], product: str, path: str) -> None:
+def test_the_product_is_detected_from_the_seal_status(
+    version: str, more: dict[str, t.Any], product: str, path: str
+) -> None:
     status = {"type": "shamir", "sealed": False, "version": version, "storage_type": "raft", **more}
     assert (getattr(kind_of(status), "name", ""), rekey_path(status)) == (product, path)
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A script that runs raft_bootstrap with arguments from standard input, racing another run.
 
-After preparing the key store and before initialising, it waits until the other run reaches the same point or exits. The runs synchronise
-through the directory named on the command line.
+After preparing the key store and before initialising, it waits until the other run reaches the same point or exits. The
+runs synchronise through the directory named on the command line.
 """
 
 from __future__ import annotations

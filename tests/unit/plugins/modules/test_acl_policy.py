@@ -106,7 +106,9 @@ def test_a_partial_failure_reports_the_written_policies(lab: Lab, monkeypatch: p
     cluster = lab.cluster("n1")
     node = lab.nodes["n1"]
     answer = node.answer
-    monkeypatch.setattr(node, "answer", lambda m, p, t, r: (400, ["no"]) if m == "PUT" and p.endswith("/b") else answer(m, p, t, r))
+    monkeypatch.setattr(
+        node, "answer", lambda m, p, t, r: (400, ["no"]) if m == "PUT" and p.endswith("/b") else answer(m, p, t, r)
+    )
     with pytest.raises(ModuleFailed, match="completed before the error: wrote a") as caught:
         run_module(acl_policy.main, lab.params(cluster, policies={"a": POLICY, "b": POLICY, "c": POLICY}))
     assert (caught.value.result["changed"], caught.value.result["written"]) == (True, ["a"])
@@ -121,7 +123,9 @@ def test_a_policy_can_be_a_dictionary(lab: Lab) -> None:
         assert run_module(acl_policy.main, lab.params(cluster, **wish))["changed"]
         assert json.loads(cluster.policies["a"]) == policy
         assert not run_module(acl_policy.main, lab.params(cluster, **wish))["changed"]
-    assert not run_module(acl_policy.main, lab.params(cluster, name="a", policy=json.dumps(policy, indent=2)))["changed"]
+    assert not run_module(acl_policy.main, lab.params(cluster, name="a", policy=json.dumps(policy, indent=2)))[
+        "changed"
+    ]
 
 
 @pytest.mark.parametrize(

@@ -32,7 +32,9 @@ def host(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_pa
 
 def run(state: str = "present", check: bool = False, **options: t.Any) -> dict[str, t.Any]:
     wanted = {"ports": [8200, 8201], "members": MEMBERS} if state == "present" else {}
-    return run_module(firewall_rules.main, {"cluster_name": "prod", "node_id": "n1", "state": state, **wanted, **options}, check)
+    return run_module(
+        firewall_rules.main, {"cluster_name": "prod", "node_id": "n1", "state": state, **wanted, **options}, check
+    )
 
 
 def admitted(host: FakeHost) -> list[str]:
@@ -84,7 +86,9 @@ def test_a_shared_rule_goes_with_its_last_server(host: FakeHost) -> None:
     assert host.rules() == []
 
 
-def test_a_host_without_a_firewall_tells_the_others_its_source_address(host: FakeHost, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_host_without_a_firewall_tells_the_others_its_source_address(
+    host: FakeHost, monkeypatch: pytest.MonkeyPatch
+) -> None:
     host.active = False
     monkeypatch.setattr(routes, "source_for", {"192.0.2.11": "192.0.2.1"}.get)
     host.params = collections.defaultdict(str, node_id="n1", api_addr="https://192.0.2.11:8200")
@@ -143,11 +147,20 @@ def test_a_damaged_record_is_named(host: FakeHost, tmp_path: pathlib.Path) -> No
         ({"internal": {"interfaces": "host+"}}, "internal", {"internal"}),
         ({"work": {"sources": "00:11:22:33:44:55 192.0.2.0/24"}}, "work", {"work", "public"}),
         ({"work": {"sources": "ipset:servers"}}, "work", {"work", "public"}),
-        ({"work": {"sources": "198.51.100.1"}, "drop": {"target": "DROP", "sources": "203.0.113.0/24"}}, "public", {"work", "public"}),
+        (
+            {"work": {"sources": "198.51.100.1"}, "drop": {"target": "DROP", "sources": "203.0.113.0/24"}},
+            "public",
+            {"work", "public"},
+        ),
     ],
 )
-def test_a_rule_goes_into_the_zone_that_filters(host: FakeHost, zones: dict[str, dict[str, str]], member: str, api: set[str]) -> None:
+def test_a_rule_goes_into_the_zone_that_filters(
+    host: FakeHost, zones: dict[str, dict[str, str]], member: str, api: set[str]
+) -> None:
     host.zones.update(zones)
     run()
-    assert {(permanent, zone) for permanent, zone, rule in host.rich if "192.0.2.12" in rule} == {(False, member), (True, member)}
+    assert {(permanent, zone) for permanent, zone, rule in host.rich if "192.0.2.12" in rule} == {
+        (False, member),
+        (True, member),
+    }
     assert {zone for _permanent, zone, rule in host.rich if "8200" in rule} == api

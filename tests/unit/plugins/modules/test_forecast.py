@@ -72,7 +72,9 @@ def test_a_bare_host_passes_only_in_check_mode_with_a_forecast(
         ({"node_id": "n2"}, "is a voter of this cluster already"),
     ],
 )
-def test_growing_finds_real_errors(lab: Lab, bare_host: dict[str, t.Any], mistake: dict[str, t.Any], error: str) -> None:
+def test_growing_finds_real_errors(
+    lab: Lab, bare_host: dict[str, t.Any], mistake: dict[str, t.Any], error: str
+) -> None:
     params = lab.params(lab.cluster("n1", "n2"), **bare_host, node_id="new", leader_api_addr=lab.nodes["n1"].url)
     assert run_module(raft_join.main, params, check=True)["forecast"]["voters"] == ["new"]
     with pytest.raises(ModuleFailed, match=error):

@@ -19,7 +19,14 @@ def join(lab: Lab, node: SharedNode, check: bool = False, **given: t.Any) -> dic
     cluster = node.cluster
     assert cluster is not None
     leader = lab.nodes["n1"].url
-    wish = {"url": node.url, "node_id": node.node_id, "leader_api_addr": leader, "shares": cluster.shares, "wait_timeout": 15, **given}
+    wish = {
+        "url": node.url,
+        "node_id": node.node_id,
+        "leader_api_addr": leader,
+        "shares": cluster.shares,
+        "wait_timeout": 15,
+        **given,
+    }
     return run_module(raft_join.main, lab.params(cluster, **wish), check)
 
 
@@ -49,7 +56,9 @@ def test_losing_every_raft_directory_is_reported_with_instructions(lab: Lab) -> 
     shared(lab, "n1")
     node = lab.nodes["n1"]
     assert isinstance(node, SharedNode)
-    with pytest.raises(ModuleFailed, match=r"If the Raft directories of all of them are lost, stop every server, run UPDATE"):
+    with pytest.raises(
+        ModuleFailed, match=r"If the Raft directories of all of them are lost, stop every server, run UPDATE"
+    ):
         join(lab, node, wait_timeout=1)
 
 
@@ -106,7 +115,9 @@ def test_raft_snapshots_are_refused(lab: Lab, tmp_path: pathlib.Path, state: str
     if state == "restored":
         path.write_bytes(b"a snapshot")
     there = list(tmp_path.iterdir())
-    with pytest.raises(ModuleFailed, match=r"in postgresql storage, not in Raft.*playbooks snapshot and restore.*pg_dump"):
+    with pytest.raises(
+        ModuleFailed, match=r"in postgresql storage, not in Raft.*playbooks snapshot and restore.*pg_dump"
+    ):
         run_module(raft_snapshot.main, lab.params(node.cluster, path=str(path), state=state), check)
     assert list(tmp_path.iterdir()) == there
     assert not [path for _method, path in node.requests if "snapshot" in path]

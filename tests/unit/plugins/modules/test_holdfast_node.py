@@ -42,7 +42,8 @@ if any("broken at " + verb in pathlib.Path(path).read_text() for path in configu
     sys.exit(verb + " failed: it is broken")
 state = run / "state.json"
 if verb == "start":
-    state.write_text(json.dumps({"supervisor": int(PID), "pid": int(PID), "hash": arguments[arguments.index("--hash") + 1]}))
+    digest = arguments[arguments.index("--hash") + 1]
+    state.write_text(json.dumps({"supervisor": int(PID), "pid": int(PID), "hash": digest}))
 if verb == "stop": state.unlink(missing_ok=True)
 if verb == "again": state.write_text(json.dumps({"supervisor": int(PID), "pid": int(PID), "hash": "again"}))
 print(json.dumps({"changed": True}))
@@ -67,7 +68,13 @@ class Host:
 
     def run(self, state: str = "present", check: bool = False, instance: str = "a", **given: t.Any) -> dict[str, t.Any]:
         places = {f"{name}_dir": str(self.root / name) for name in ("config", "data", "run", "log")}
-        fixed = {"node_id": "n1", "api_addr": "https://127.0.0.1:1", "create_user": False, "service_manager": "process", "_given": GIVEN}
+        fixed = {
+            "node_id": "n1",
+            "api_addr": "https://127.0.0.1:1",
+            "create_user": False,
+            "service_manager": "process",
+            "_given": GIVEN,
+        }
         wish = {
             **fixed,
             **places,
@@ -137,7 +144,9 @@ def test_an_outdated_server_keeps_its_files_until_it_is_restarted(host: Host) ->
     assert not host.run("previous")["changed"], "a second time it changes nothing"
 
 
-@pytest.mark.parametrize(("verb", "asked"), [("check", ["check"]), ("start", ["check", "stop", "start", "stop", "again"])])
+@pytest.mark.parametrize(
+    ("verb", "asked"), [("check", ["check"]), ("start", ["check", "stop", "start", "stop", "again"])]
+)
 def test_a_broken_configuration_is_rolled_back(host: Host, verb: str, asked: list[str]) -> None:
     host.run()
     path = host.root / "config" / "a" / "holdfast.hcl"
@@ -171,7 +180,9 @@ def test_reloadable_changes_are_applied_without_a_restart(host: Host, monkeypatc
     assert not host.run(**wish)["changed"]
     path = host.root / "config" / "a" / "holdfast.hcl"
     before = path.read_text()
-    with pytest.raises(ModuleFailed, match=r"could not be switched .* runs with the old ones. The reason: check failed: it is broken"):
+    with pytest.raises(
+        ModuleFailed, match=r"could not be switched .* runs with the old ones. The reason: check failed: it is broken"
+    ):
         host.run(settings={"default_lease_ttl": "broken at check"})
     assert path.read_text() == before, "it must be able to start again"
     assert host.calls() == ["check"]
@@ -204,11 +215,16 @@ def test_a_port_held_by_another_process_is_refused(host: Host, option: str, purp
     with socket.create_server(("127.0.0.1", 0)) as stranger:
         port = stranger.getsockname()[1]
         wish = {option: f"https://127.0.0.1:{port}"}
-        text = rf"^port {port}, the {purpose} port of the node, is held by .+ .PID {os.getpid()}.: .+{option}, .+ Nothing was changed$"
+        text = (
+            rf"^port {port}, the {purpose} port of the node, is held by .+ .PID {os.getpid()}.: .+{option}, .+ Nothing "
+            r"was changed$"
+        )
         for state in ("planned", "present"):
             with pytest.raises(ModuleFailed, match=text):
                 host.run(state, **wish)
-        assert host.run("planned", **wish, _given={**GIVEN, "looks": True})["planned"], "its host is only to be rebooted"
+        assert host.run("planned", **wish, _given={**GIVEN, "looks": True})["planned"], (
+            "its host is only to be rebooted"
+        )
         assert not (host.root / "config").exists()
         host.run()
         host.calls()
@@ -352,8 +368,16 @@ def test_the_served_certificate_is_identified(tls: pathlib.Path, lab: Lab) -> No
 @pytest.mark.parametrize(
     ("tool", "group", "commands"),
     [
-        ("useradd", "nobody-else", ["useradd --system --no-create-home --home-dir /d --shell /usr/sbin/nologin --user-group nobody-else"]),
-        ("useradd", "root", ["useradd --system --no-create-home --home-dir /d --shell /usr/sbin/nologin --gid root nobody-else"]),
+        (
+            "useradd",
+            "nobody-else",
+            ["useradd --system --no-create-home --home-dir /d --shell /usr/sbin/nologin --user-group nobody-else"],
+        ),
+        (
+            "useradd",
+            "root",
+            ["useradd --system --no-create-home --home-dir /d --shell /usr/sbin/nologin --gid root nobody-else"],
+        ),
         (
             "adduser",
             "nobody-else",
@@ -418,7 +442,8 @@ def test_existing_directories_keep_their_owner_except_the_supervisors(
     host: Host, monkeypatch: pytest.MonkeyPatch, account: str, mended: bool
 ) -> None:
     """Earlier versions gave the supervisor's directories to the server's account. Only those are returned to root."""
-    monkeypatch.setattr(host_instance, "access_error", lambda *_arguments: "")  # The tests' Python may be in a home directory.
+    # The tests' Python may be in a home directory.
+    monkeypatch.setattr(host_instance, "access_error", lambda *_arguments: "")
     places = [host.root / name for name in ("config", "data", "run", "log")]
     for place in places:
         place.mkdir(exist_ok=True)

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of removing a server whose directories the administrator created: separate disks, symlinks and undeletable files."""
+"""Tests of removing a server whose directories the administrator created: separate disks, symlinks and undeletable
+files.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +57,9 @@ def mount() -> t.Iterator[Mount]:
     ],
 )
 @pytest.mark.root(reason="only root can mount file systems")
-def test_a_directory_that_the_administrator_created_is_emptied_and_kept(host: Host, mount: Mount, place: str, kind: str) -> None:
+def test_a_directory_that_the_administrator_created_is_emptied_and_kept(
+    host: Host, mount: Mount, place: str, kind: str
+) -> None:
     """Everything else is removed, including the installed versions."""
     directory, other = host.root / place, host.root / "other place"
     shutil.copytree(host.root / "opt", other, symlinks=True) if place == "opt" else other.mkdir()
@@ -130,7 +134,8 @@ def test_a_symlink_owned_by_the_servers_account_is_not_followed(host: Host) -> N
 @pytest.mark.root(reason="only root can give directories away")
 def test_leftover_directories_are_given_to_the_new_account(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     """The new account has a different UID and could not enter them otherwise."""
-    monkeypatch.setattr(instance, "access_error", lambda *_arguments: "")  # The tests' Python may be in a home directory.
+    # The tests' Python may be in a home directory.
+    monkeypatch.setattr(instance, "access_error", lambda *_arguments: "")
     for name, owner, mode in (("data", (4242, 4242), 0o700), ("config", (0, 4242), 0o750)):
         (host.root / name).mkdir()
         (host.root / name).chmod(mode)

@@ -72,7 +72,9 @@ def test_a_failed_server_stays_down_when_rollback_is_disabled(host: Host) -> Non
     host.run(_given=release(host))
     newer = {"_given": release(host, "2.6.3"), "cluster_name": "broken at start", "way_back": False}
     host.calls()
-    with pytest.raises(ModuleFailed, match=r"and stays down. It was not rolled back, .+ start failed: it is broken. Correct that"):
+    with pytest.raises(
+        ModuleFailed, match=r"and stays down. It was not rolled back, .+ start failed: it is broken. Correct that"
+    ):
         host.run("restarted", **newer)
     assert host.calls() == ["check", "stop", "start"]
     assert not host.run("previous", cluster_name="broken at start", rollback=False, _given=None)["changed"]
@@ -93,8 +95,14 @@ def test_a_server_has_data_only_once_it_has_voted(host: Host) -> None:
 @pytest.mark.parametrize(
     ("change", "says"),
     [
-        ({"processor": 22 if HERE != 22 else 62}, "holdfast_release is OpenBao 2.6.2 for the processor .+, and this host has"),
-        ({"more": b"another build"}, r"another build of OpenBao 2.6.2 than the one in .+: add something .+ such as 2.6.2\+2"),
+        (
+            {"processor": 22 if HERE != 22 else 62},
+            "holdfast_release is OpenBao 2.6.2 for the processor .+, and this host has",
+        ),
+        (
+            {"more": b"another build"},
+            r"another build of OpenBao 2.6.2 than the one in .+: add something .+ such as 2.6.2\+2",
+        ),
     ],
 )
 def test_invalid_settings_are_refused_before_the_first_change(host: Host, change: dict[str, t.Any], says: str) -> None:
@@ -111,12 +119,15 @@ def test_no_server_gets_another_products_data(host: Host) -> None:
     given = release(host)
     host.run(_given=given)
     with pytest.raises(
-        ModuleFailed, match=r"a server of OpenBao in the cluster holdfast .+: set holdfast_release to a release of OpenBao, or"
+        ModuleFailed,
+        match=r"a server of OpenBao in the cluster holdfast .+: set holdfast_release to a release of OpenBao, or",
     ):
         host.run("planned")
     host.run("absent", _given=None)
     host.run(prefix=str(host.root / "opt"))
-    with pytest.raises(ModuleFailed, match=r"a server of holdfast in the cluster holdfast .+: leave out holdfast_release, or remove"):
+    with pytest.raises(
+        ModuleFailed, match=r"a server of holdfast in the cluster holdfast .+: leave out holdfast_release, or remove"
+    ):
         host.run("planned", _given=given)
 
 
@@ -126,7 +137,8 @@ def test_an_unmanaged_installation_is_kept(host: Host, place: str) -> None:
     path.parent.mkdir()
     path.write_text('listener "tcp" {}')
     with pytest.raises(
-        ModuleFailed, match=r"of another .+: to work with that server as it is, set holdfast_service to its unit; .+ Nothing"
+        ModuleFailed,
+        match=r"of another .+: to work with that server as it is, set holdfast_service to its unit; .+ Nothing",
     ):
         host.run(_given=release(host))
     host.run("absent", _given=None)
@@ -139,10 +151,16 @@ def test_an_unmanaged_installation_is_kept(host: Host, place: str) -> None:
         (HOLDFAST, {}, ("/etc/holdfast/default/holdfast.hcl", "holdfast", "/opt/holdfast", "holdfast")),
         (OPENBAO, {}, ("/etc/openbao/default/openbao.hcl", "openbao", "/opt/openbao", "openbao")),
         (VAULT, {"instance": "b"}, ("/etc/vault/b/vault.hcl", "vault-b", "/opt/vault", "vault")),
-        (VAULT, {"config_dir": "/srv", "user": "secrets"}, ("/srv/default/vault.hcl", "vault", "/opt/vault", "secrets")),
+        (
+            VAULT,
+            {"config_dir": "/srv", "user": "secrets"},
+            ("/srv/default/vault.hcl", "vault", "/opt/vault", "secrets"),
+        ),
     ],
 )
-def test_default_paths_and_names_follow_the_product(kind: Product, given: dict[str, t.Any], found: tuple[str, ...]) -> None:
+def test_default_paths_and_names_follow_the_product(
+    kind: Product, given: dict[str, t.Any], found: tuple[str, ...]
+) -> None:
     wish = files.named(options(**given), kind)
     places = files.InstancePaths.of(wish, kind)
     assert (places.configuration, places.unit, wish["prefix"], wish["user"]) == found
@@ -157,7 +175,9 @@ def test_default_paths_and_names_follow_the_product(kind: Product, given: dict[s
         ({"openbao": "a", "vault": "b", "holdfast": "c"}, "b", "Vault"),
     ],
 )
-def test_the_installed_product_is_detected_for_removal(tmp_path: pathlib.Path, there: dict[str, str], cluster: str, found: str) -> None:
+def test_the_installed_product_is_detected_for_removal(
+    tmp_path: pathlib.Path, there: dict[str, str], cluster: str, found: str
+) -> None:
     """The inventory may no longer name the release."""
     (tmp_path / "default").mkdir()
     for word, name in there.items():
@@ -174,11 +194,17 @@ DEFAULT_TELEMETRY = 'telemetry = { "disable_hostname" = true, "prometheus_retent
         (HOLDFAST, {}, []),
         (OPENBAO, {}, [DEFAULT_TELEMETRY]),
         (VAULT, {"ui": True}, [DEFAULT_TELEMETRY]),
-        (VAULT, {"telemetry": {"statsd_address": "127.0.0.1:8125"}}, ['telemetry = { "statsd_address" = "127.0.0.1:8125", }']),
+        (
+            VAULT,
+            {"telemetry": {"statsd_address": "127.0.0.1:8125"}},
+            ['telemetry = { "statsd_address" = "127.0.0.1:8125", }'],
+        ),
         (OPENBAO, {"telemetry": None}, []),
     ],
 )
-def test_telemetry_is_enabled_unless_the_user_gives_a_block(kind: Product, settings: dict[str, t.Any], lines: list[str]) -> None:
+def test_telemetry_is_enabled_unless_the_user_gives_a_block(
+    kind: Product, settings: dict[str, t.Any], lines: list[str]
+) -> None:
     wish = files.named(options(settings=settings), kind)
     configuration = files.configuration(wish, files.InstancePaths.of(wish, kind), [])
     assert [line for line in configuration.splitlines() if "telemetry" in line] == lines
@@ -189,7 +215,12 @@ def test_product_specific_settings_are_written_only_for_that_product() -> None:
     for kind in KINDS.values():
         wish = files.named(options(), kind)
         places = files.InstancePaths.of(wish, kind)
-        texts[kind] = files.configuration(wish, places, []), files.unit(wish, places, kind.word, "/opt/x", False, [], "0")
-    assert [kind.name for kind, (configuration, _unit) in texts.items() if "disable_mlock = true" in configuration] == ["Vault"]
+        texts[kind] = (
+            files.configuration(wish, places, []),
+            files.unit(wish, places, kind.word, "/opt/x", False, [], "0"),
+        )
+    assert [kind.name for kind, (configuration, _unit) in texts.items() if "disable_mlock = true" in configuration] == [
+        "Vault"
+    ]
     assert [kind.name for kind, (_configuration, unit) in texts.items() if "AF_NETLINK" in unit] == ["OpenBao", "Vault"]
     assert "ExecStart=/opt/x/bin/bao server -config=/etc/openbao/default/openbao.hcl\n" in texts[OPENBAO][1]

@@ -27,7 +27,9 @@ def host(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Host:
 
 
 def audit(*paths: object) -> list[dict[str, t.Any]]:
-    return [{"type": "file", "path": f"p{number}", "options": {"file_path": str(path)}} for number, path in enumerate(paths)]
+    return [
+        {"type": "file", "path": f"p{number}", "options": {"file_path": str(path)}} for number, path in enumerate(paths)
+    ]
 
 
 def test_changed_hcl_needs_a_restart_and_is_never_shown(host: Host) -> None:
@@ -109,7 +111,11 @@ def test_a_server_of_one_user_gets_no_logrotate_file(host: Host) -> None:
         ("own", "/var/log/a/requests.log {\n  daily\n}\n", False),
         ("own", '/var/log/x.log\n"/var/log/a/*.log"\n{\n  daily\n}\n', False),
         ("own", "/var/log/x.log { daily }\n/var/log/a/* {\n}\n", False),
-        ("own", "# /var/log/a/requests.log\n/var/log/*.log {\n  postrotate\n    /bin/ls /var/log/a/*\n  endscript\n}\n", True),
+        (
+            "own",
+            "# /var/log/a/requests.log\n/var/log/*.log {\n  postrotate\n    /bin/ls /var/log/a/*\n  endscript\n}\n",
+            True,
+        ),
         ("holdfast-a-audit", f'{config.MANAGED}\n"/var/log/a/requests.log" {{\n}}\n', False),
         ("holdfast-c-audit", f'{config.MANAGED}\n"/var/log/a/requests.log" {{\n}}\n', True),
     ],
@@ -121,11 +127,24 @@ def test_a_log_is_named_in_only_one_logrotate_file(host: Host, name: str, text: 
     assert bool(logrotate.files_to_rotate(wish, config.InstancePaths.of(wish))) == rotated
 
 
-def test_only_running_units_of_this_collection_are_reloaded(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_running_units_of_this_collection_are_reloaded(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(config, "SYSTEMD", str(tmp_path))
-    for unit, text in {"holdfast": config.MANAGED, "holdfast-stopped": config.MANAGED, "holdfast-agent": "[Unit]"}.items():
+    for unit, text in {
+        "holdfast": config.MANAGED,
+        "holdfast-stopped": config.MANAGED,
+        "holdfast-agent": "[Unit]",
+    }.items():
         (tmp_path / f"{unit}.service").write_text(f"{text}\n")
     wish = options()
-    script = logrotate.render(["/a"], wish, config.InstancePaths.of(wish), ("a", "a"), True).split("postrotate")[1].split("endscript")[0]
+    script = (
+        logrotate.render(["/a"], wish, config.InstancePaths.of(wish), ("a", "a"), True)
+        .split("postrotate")[1]
+        .split("endscript")[0]
+    )
     fake = 'systemctl() { case "$*" in reload*) echo "$2";; *stopped*) return 3;; esac; }'
-    assert subprocess.run(["sh", "-c", fake + script], capture_output=True, text=True, check=True).stdout == "holdfast.service\n"
+    assert (
+        subprocess.run(["sh", "-c", fake + script], capture_output=True, text=True, check=True).stdout
+        == "holdfast.service\n"
+    )

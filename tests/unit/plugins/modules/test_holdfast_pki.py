@@ -60,7 +60,10 @@ def trusted(path: pathlib.Path) -> list[bytes]:
 
 def fine(path: pathlib.Path, ca: bytes) -> bool:
     """Return whether a client with this CA trusts every certificate."""
-    return all(not faults((path / f"{name}.pem").read_bytes(), (path / f"{name}.key").read_bytes(), ca, at(0)) for name in ("n1", "n2"))
+    return all(
+        not faults((path / f"{name}.pem").read_bytes(), (path / f"{name}.key").read_bytes(), ca, at(0))
+        for name in ("n1", "n2")
+    )
 
 
 def test_a_ca_is_replaced_while_both_are_trusted(tmp_path: pathlib.Path) -> None:
@@ -68,7 +71,9 @@ def test_a_ca_is_replaced_while_both_are_trusted(tmp_path: pathlib.Path) -> None
     (old,) = trusted(tmp_path)
     with pytest.raises(ModuleFailed, match="there is no next CA to switch to"):
         run(tmp_path, ca_rotation="switch")
-    assert run(tmp_path, check=True, ca_rotation="begin")["issued"] == {"ca.pem": ["a next CA", "the next CA is trusted"]}
+    assert run(tmp_path, check=True, ca_rotation="begin")["issued"] == {
+        "ca.pem": ["a next CA", "the next CA is trusted"]
+    }
     assert trusted(tmp_path) == [old]
     assert set(run(tmp_path, ca_rotation="begin")["issued"]) == {"ca.pem"}
     first, following = trusted(tmp_path)
@@ -96,7 +101,12 @@ def test_the_old_ca_is_kept_while_a_server_still_uses_it(lab: Lab, tmp_path: pat
     for name in ("ca.pem", "ca.key"):
         (tmp_path / name).write_bytes((lab.tls / name).read_bytes())
         (tmp_path / name).chmod(0o600)
-    wish: dict[str, t.Any] = {"ca_common_name": "test CA", "ca_valid_days": 30, "valid_days": 20, "renew_before_days": 1}
+    wish: dict[str, t.Any] = {
+        "ca_common_name": "test CA",
+        "ca_valid_days": 30,
+        "valid_days": 20,
+        "renew_before_days": 1,
+    }
     wish["servers"] = [{"host": "n1", "names": ["IP:127.0.0.1"], "url": lab.node("n1").url}]
     for stage in ("begin", "switch"):
         run(tmp_path, ca_rotation=stage, **wish)
@@ -136,9 +146,13 @@ def test_certificates_are_replaced_by_their_age(tmp_path: pathlib.Path) -> None:
     """Age counts instead of remaining validity, so that replacement also works when the new lifetime is shorter."""
     for name in ("ca", "n1", "n2"):
         authority = name == "ca"
-        place = certificate.CertificatePaths(*(str(tmp_path / file) for file in (f"{name}.pem", f"{name}.key", "ca.pem", "ca.key")))
+        place = certificate.CertificatePaths(
+            *(str(tmp_path / file) for file in (f"{name}.pem", f"{name}.key", "ca.pem", "ca.key"))
+        )
         names = () if authority else certificate.normal_names(["IP:127.0.0.1", f"DNS:{name}"])
-        wanted = certificate.CertificateSpec("ca" if authority else "server", "holdfast API CA" if authority else name, names, 365, 30)
+        wanted = certificate.CertificateSpec(
+            "ca" if authority else "server", "holdfast API CA" if authority else name, names, 365, 30
+        )
         certificate.issue(place, wanted, at(-10 if name != "n2" else 0))
     key = (tmp_path / "n1.key").read_bytes()
     wish: dict[str, t.Any] = {"new_keys": True, "older_than": 1, "clients": []}
@@ -170,10 +184,15 @@ def test_only_this_clusters_certificates_are_removed(tmp_path: pathlib.Path) -> 
 
 
 def test_the_certificate_of_another_server_of_that_name_stays(tmp_path: pathlib.Path) -> None:
-    """Two inventories without holdfast_cluster_name share a directory. Removing one cluster must keep the other's files."""
+    """Two inventories without holdfast_cluster_name share a directory.
+
+    Removing one cluster must keep the other's files.
+    """
     run(tmp_path, servers=[{"host": "n1", "names": ["DNS:n1.production.example", "IP:127.0.0.1"]}])
     before = sorted(path.name for path in tmp_path.iterdir())
-    assert not run(tmp_path, state="absent", servers=[{"host": "n1", "names": ["DNS:n1.test.example", "IP:127.0.0.1"]}])["changed"]
+    assert not run(
+        tmp_path, state="absent", servers=[{"host": "n1", "names": ["DNS:n1.test.example", "IP:127.0.0.1"]}]
+    )["changed"]
     assert sorted(path.name for path in tmp_path.iterdir()) == before
 
 
@@ -186,7 +205,9 @@ def test_a_host_name_that_collides_with_other_files_is_refused(tmp_path: pathlib
 
 
 def test_duplicate_host_names_are_refused(tmp_path: pathlib.Path) -> None:
-    with pytest.raises(ModuleFailed, match="two certificates would be in one file, because they have the same name: n1"):
+    with pytest.raises(
+        ModuleFailed, match="two certificates would be in one file, because they have the same name: n1"
+    ):
         run(tmp_path / "pki", servers=[{"host": "n1", "names": ["DNS:a"]}, {"host": "n1", "names": ["DNS:b"]}])
 
 
@@ -199,9 +220,12 @@ def test_long_and_non_ascii_names_are_supported(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("more", "text"), [({"valid_days": 9_999_999}, "can be valid for 1 to"), ({"valid_days": 0}, "can be valid for 1 to")]
+    ("more", "text"),
+    [({"valid_days": 9_999_999}, "can be valid for 1 to"), ({"valid_days": 0}, "can be valid for 1 to")],
 )
-def test_values_that_a_certificate_cannot_hold_are_refused(tmp_path: pathlib.Path, more: dict[str, int], text: str) -> None:
+def test_values_that_a_certificate_cannot_hold_are_refused(
+    tmp_path: pathlib.Path, more: dict[str, int], text: str
+) -> None:
     for check in (True, False):
         with pytest.raises(ModuleFailed, match=text):
             run(tmp_path / "pki", check, **more)

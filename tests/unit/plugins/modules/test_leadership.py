@@ -13,7 +13,13 @@ from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
-from ansible_collections.holdfast.raft.plugins.modules import raft_peer, raft_seal, raft_step_down, raft_tls, raft_upgrade
+from ansible_collections.holdfast.raft.plugins.modules import (
+    raft_peer,
+    raft_seal,
+    raft_step_down,
+    raft_tls,
+    raft_upgrade,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
@@ -57,7 +63,9 @@ def test_whitespace_in_node_ids_is_ignored(lab: Lab, cluster: FakeCluster) -> No
 
 def test_an_unknown_node_id_is_refused(lab: Lab, cluster: FakeCluster) -> None:
     """The intended server may be leading under another ID, so the module must not report success."""
-    with pytest.raises(ModuleFailed, match="leadership was not transferred: vault1 is no member of this cluster, which has n1"):
+    with pytest.raises(
+        ModuleFailed, match="leadership was not transferred: vault1 is no member of this cluster, which has n1"
+    ):
         run_module(raft_step_down.main, lab.params(cluster, node_ids=["vault1"]))
     assert cluster.leader == "n1"
 
@@ -70,7 +78,9 @@ def test_step_down_is_refused_without_a_healthy_successor(lab: Lab, cluster: Fak
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_step_down_tolerates_stale_autopilot_health(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool) -> None:
+def test_step_down_tolerates_stale_autopilot_health(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool
+) -> None:
     """Just after an election, autopilot reports healthy servers as unhealthy."""
     monkeypatch.setattr(membership, "AUTOPILOT_LAG_S", 30.0)
     readings: list[int] = []
@@ -123,7 +133,9 @@ def test_seal_fails_when_it_reaches_no_server(lab: Lab, cluster: FakeCluster, mo
     assert [lab.nodes[name].sealed for name in ("n1", "n2", "n3")] == [True, False, True]
 
 
-def test_a_hung_server_keeps_no_other_from_being_sealed(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hung_server_keeps_no_other_from_being_sealed(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     cluster.holdfast = True
     hung, found = lab.nodes["n2"], []
 
@@ -164,7 +176,9 @@ def test_a_standby_that_cannot_be_sealed_alone_is_reported(
     monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.1)
     cluster.vault = True
     wish = {**lab.params(cluster), "url": [lab.nodes["n2"].url]}
-    with pytest.raises(ModuleFailed, match=f"only its leader can be sealed over the API, {lab.nodes['n1'].url}. Restart those"):
+    with pytest.raises(
+        ModuleFailed, match=f"only its leader can be sealed over the API, {lab.nodes['n1'].url}. Restart those"
+    ):
         run_module(raft_seal.main, wish, check=check)
 
 
@@ -197,7 +211,9 @@ def test_seal_advises_stopping_servers_that_a_restart_would_unseal(lab: Lab, clu
 def test_an_upgrade_waits_for_consent_to_each_policy_that_could_grant_others(lab: Lab, cluster: FakeCluster) -> None:
     rules = [{"path": "*", "summary": "update on identity/entity"}]
     cluster.holdfast = True
-    cluster.widened = [{"name": name, "can_grant_policies": name != "reader", "rules": rules} for name in ("a", "b", "reader")]
+    cluster.widened = [
+        {"name": name, "can_grant_policies": name != "reader", "rules": rules} for name in ("a", "b", "reader")
+    ]
     done = run_module(raft_upgrade.main, {**lab.params(cluster), "accept_policies": ["A"]})
     assert (done["changed"], done["waiting_for"], cluster.format) == (False, ["b"], 1)
     assert done["report"][1] == "  the rule for * allows update on identity/entity"
@@ -208,7 +224,9 @@ def test_an_upgrade_waits_for_consent_to_each_policy_that_could_grant_others(lab
 
 def test_an_upgrade_is_finished_once(lab: Lab, cluster: FakeCluster) -> None:
     wish = lab.params(cluster)
-    assert run_module(raft_upgrade.main, wish) == {"changed": False, "format": 0, "servers": {}}, "OpenBao has no such step"
+    assert run_module(raft_upgrade.main, wish) == {"changed": False, "format": 0, "servers": {}}, (
+        "OpenBao has no such step"
+    )
     cluster.holdfast = True
     assert run_module(raft_upgrade.main, wish, check=True)["diff"] == {"before": {"format": 1}, "after": {"format": 2}}
     assert cluster.format == 1
@@ -233,7 +251,8 @@ def test_the_cluster_port_gets_a_new_ca(lab: Lab, cluster: FakeCluster) -> None:
 def test_an_unavailable_server_delays_the_new_ca(lab: Lab, cluster: FakeCluster) -> None:
     cluster.holdfast, cluster.members["n3"].healthy = True, False
     with pytest.raises(
-        ModuleFailed, match=r"waits for n3 to get the new CA and certificate\. It continues automatically when every server is back"
+        ModuleFailed,
+        match=r"waits for n3 to get the new CA and certificate\. It continues automatically when every server is back",
     ):
         run_module(raft_tls.main, lab.params(cluster, wait_timeout=1))
 
@@ -244,14 +263,18 @@ def test_a_token_without_permission_is_refused_before_any_change(lab: Lab, clust
     old = list(cluster.authorities)
     for main, path in ((raft_tls.main, "tls"), (raft_upgrade.main, "upgrade")):
         for check in (True, False):
-            with pytest.raises(ModuleFailed, match=f"no policy of this token allows to update sys/storage/raft/{path}") as caught:
+            with pytest.raises(
+                ModuleFailed, match=f"no policy of this token allows to update sys/storage/raft/{path}"
+            ) as caught:
                 run_module(main, lab.params(cluster), check=check)
             assert caught.value.result["status"] == 403
     assert (cluster.format, cluster.authorities) == (1, old)
 
 
 @pytest.mark.parametrize(("main", "path"), [(raft_seal.main, "sys/seal"), (raft_step_down.main, "sys/step-down")])
-def test_check_mode_detects_a_missing_permission(lab: Lab, cluster: FakeCluster, main: t.Callable[[], None], path: str) -> None:
+def test_check_mode_detects_a_missing_permission(
+    lab: Lab, cluster: FakeCluster, main: t.Callable[[], None], path: str
+) -> None:
     cluster.capabilities = ["read", "update"]
     wish = lab.params(cluster, **({"node_ids": ["n1"]} if main is raft_step_down.main else {}))
     with pytest.raises(ModuleFailed, match=f"no policy of this token allows to sudo {path}"):
@@ -267,25 +290,41 @@ def test_a_partial_seal_reports_sealed_and_unsealed_servers(
     cluster.holdfast = True
     for name in ("n2", "n3"):
         answer = lab.nodes[name].answer
-        monkeypatch.setattr(lab.nodes[name], "answer", lambda m, p, t, r, a=answer: (status, ["no"]) if p == "sys/seal" else a(m, p, t, r))
-    with pytest.raises(ModuleFailed, match=r"not every server could be sealed: .*Restart those servers: they come up sealed") as caught:
+        monkeypatch.setattr(
+            lab.nodes[name],
+            "answer",
+            lambda m, p, t, r, a=answer: (status, ["no"]) if p == "sys/seal" else a(m, p, t, r),
+        )
+    with pytest.raises(
+        ModuleFailed, match=r"not every server could be sealed: .*Restart those servers: they come up sealed"
+    ) as caught:
         run_module(raft_seal.main, lab.params(cluster))
     assert (caught.value.result["changed"], caught.value.result["sealed"]) == (True, [lab.nodes["n1"].url])
     assert ("may not have received a new token yet" in str(caught.value)) is (status == 403)
 
 
-def test_a_denied_seal_names_the_required_capabilities(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_denied_seal_names_the_required_capabilities(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The error must not advise restarting the servers."""
     for node in lab.nodes.values():
         answer = node.answer
-        monkeypatch.setattr(node, "answer", lambda m, p, t, r, a=answer: (403, ["permission denied"]) if p == "sys/seal" else a(m, p, t, r))
-    with pytest.raises(ModuleFailed, match=r"nothing was sealed\. The token needs the capabilities update and sudo on sys/seal"):
+        monkeypatch.setattr(
+            node,
+            "answer",
+            lambda m, p, t, r, a=answer: (403, ["permission denied"]) if p == "sys/seal" else a(m, p, t, r),
+        )
+    with pytest.raises(
+        ModuleFailed, match=r"nothing was sealed\. The token needs the capabilities update and sudo on sys/seal"
+    ):
         run_module(raft_seal.main, lab.params(cluster))
 
 
 @pytest.mark.parametrize("main", [raft_step_down.main, raft_peer.main])
 def test_a_leader_that_does_not_step_down_is_reported(lab: Lab, cluster: FakeCluster, main: t.Any) -> None:
     cluster.transferable = False
-    wish = lab.params(cluster, node_ids=["n1"], wait_timeout=1, **({"state": "absent"} if main is raft_peer.main else {}))
+    wish = lab.params(
+        cluster, node_ids=["n1"], wait_timeout=1, **({"state": "absent"} if main is raft_peer.main else {})
+    )
     with pytest.raises(ModuleFailed, match="n1 agreed to step down but is still the leader: restart that server"):
         run_module(main, wish)

@@ -18,7 +18,9 @@ def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
 
 def test_only_changed_settings_are_sent(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1", "n2")
-    wish = lab.params(cluster, last_contact_threshold="15s", dead_server_last_contact_threshold="24h", max_trailing_logs=1000)
+    wish = lab.params(
+        cluster, last_contact_threshold="15s", dead_server_last_contact_threshold="24h", max_trailing_logs=1000
+    )
     predicted = run(wish, check=True)
     assert cluster.autopilot["last_contact_threshold"] == "10s"
     result = run(wish)
@@ -62,20 +64,25 @@ def test_check_mode_refuses_the_same_values_as_a_real_run(lab: Lab, check: bool)
 def test_check_mode_detects_a_missing_permission(lab: Lab) -> None:
     cluster = lab.cluster("n1")
     cluster.capabilities = ["read"]
-    with pytest.raises(ModuleFailed, match="no policy of this token allows to update sys/storage/raft/autopilot/configuration"):
+    with pytest.raises(
+        ModuleFailed, match="no policy of this token allows to update sys/storage/raft/autopilot/configuration"
+    ):
         run(lab.params(cluster, max_trailing_logs=5), check=True)
     assert not run(lab.params(cluster, max_trailing_logs=1000), check=True)["changed"]
 
 
 def test_a_setting_that_the_server_ignores_is_reported(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1")
-    monkeypatch.setattr(cluster, "autopilot", type("Stubborn", (dict,), {"update": lambda self, other: None})(cluster.autopilot))
+    monkeypatch.setattr(
+        cluster, "autopilot", type("Stubborn", (dict,), {"update": lambda self, other: None})(cluster.autopilot)
+    )
     with pytest.raises(ModuleFailed, match="did not change max_trailing_logs"):
         run(lab.params(cluster, max_trailing_logs=5))
 
 
 @pytest.mark.parametrize(
-    ("text", "value"), [("10s", 10), ("1h2m3.5s", 3723.5), ("500ms", 0.5), (30, 30), ("24h0m0s", 86400), ("-1ns", -1e-9)]
+    ("text", "value"),
+    [("10s", 10), ("1h2m3.5s", 3723.5), ("500ms", 0.5), (30, 30), ("24h0m0s", 86400), ("-1ns", -1e-9)],
 )
 def test_durations_are_parsed(text: object, value: float) -> None:
     assert seconds(text) == pytest.approx(value)

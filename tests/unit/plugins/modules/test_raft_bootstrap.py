@@ -41,7 +41,10 @@ def params(lab: Lab, node: FakeNode, tmp_path: pathlib.Path) -> dict[str, t.Any]
 def test_initialises_once(node: FakeNode, params: dict[str, t.Any]) -> None:
     first = run(params)
     assert first["changed"]
-    assert first["diff"] == {"before": {"initialized": False, "sealed": True}, "after": {"initialized": True, "sealed": True}}
+    assert first["diff"] == {
+        "before": {"initialized": False, "sealed": True},
+        "after": {"initialized": True, "sealed": True},
+    }
     assert first["initialized_url"] == node.url
     kept = json.loads(pathlib.Path(params["shares_file"]).read_text())
     assert len(kept["keys"]) == 5
@@ -60,7 +63,9 @@ def test_a_damaged_key_file_is_refused(node: FakeNode, params: dict[str, t.Any],
     path = pathlib.Path(params["shares_file"])
     path.parent.mkdir()
     path.write_text(content)
-    with pytest.raises(ModuleFailed, match=r"contains no unseal keys.*restore it, or move it away.*nothing was initialised"):
+    with pytest.raises(
+        ModuleFailed, match=r"contains no unseal keys.*restore it, or move it away.*nothing was initialised"
+    ):
         run(params)
     assert not node.initialized
     assert path.read_text() == content
@@ -90,7 +95,9 @@ def test_nothing_to_do_when_a_peer_is_initialised(lab: Lab, params: dict[str, t.
 
 
 def test_an_unreachable_peer_prevents_initialisation(node: FakeNode, params: dict[str, t.Any]) -> None:
-    with pytest.raises(ModuleFailed, match=r"127\.0\.0\.1:1 did not respond, so there may be a cluster that is initialised"):
+    with pytest.raises(
+        ModuleFailed, match=r"127\.0\.0\.1:1 did not respond, so there may be a cluster that is initialised"
+    ):
         run({**params, "peers": ["https://127.0.0.1:1"], "wait_timeout": 1})
     assert not node.initialized
 
@@ -163,7 +170,9 @@ def test_a_server_is_recorded_as_owner_once_the_keys_unseal_it(node: FakeNode, p
     assert note.read_text() == f"{node.url}\n"
 
 
-def test_an_unwritable_key_file_prevents_initialisation(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_an_unwritable_key_file_prevents_initialisation(
+    node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path
+) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(ModuleFailed, match="nothing was initialised"):
         run({**params, "shares_file": str(tmp_path / "file" / "init.json")})
@@ -185,11 +194,16 @@ def environment_of_modules() -> dict[str, str]:
 
 
 @pytest.mark.parametrize("number", range(6))
-def test_two_runs_at_once_lose_nothing(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path, number: int) -> None:
+def test_two_runs_at_once_lose_nothing(
+    node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path, number: int
+) -> None:
     meeting = tmp_path / "meeting"
     meeting.mkdir()
     command, pipe = [sys.executable, str(RACER), str(meeting)], subprocess.PIPE
-    runs = [subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, env=environment_of_modules()) for _run in range(2)]
+    runs = [
+        subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, env=environment_of_modules())
+        for _run in range(2)
+    ]
     arguments = json.dumps({"ANSIBLE_MODULE_ARGS": params}).encode()
     for one in runs:
         assert one.stdin is not None
@@ -198,7 +212,9 @@ def test_two_runs_at_once_lose_nothing(node: FakeNode, params: dict[str, t.Any],
         one.stdin = None
     answers = [json.loads(one.communicate(timeout=120)[0]) for one in runs]
     assert sorted(bool(answer.get("failed")) for answer in answers) == [False, True], answers
-    assert "another run is initialising this cluster" in next(answer["msg"] for answer in answers if answer.get("failed"))
+    assert "another run is initialising this cluster" in next(
+        answer["msg"] for answer in answers if answer.get("failed")
+    )
     assert run({**params, "unseal": True})["changed"]
     assert not node.sealed
     assert sorted(os.listdir(os.path.dirname(params["shares_file"]))) == ["init.json", "init.json.lock"]
@@ -222,14 +238,18 @@ def killed(params: dict[str, t.Any], at: str) -> None:
     """Run the module in a separate process that dies at the point `at`."""
     environment = environment_of_modules()
     arguments = json.dumps({"ANSIBLE_MODULE_ARGS": params})
-    done = subprocess.run([sys.executable, str(KILLER), at], input=arguments, text=True, env=environment, capture_output=True, check=False)
+    done = subprocess.run(
+        [sys.executable, str(KILLER), at], input=arguments, text=True, env=environment, capture_output=True, check=False
+    )
     assert done.returncode == -signal.SIGKILL, done.stderr
 
 
 def test_a_kill_between_init_and_storing_the_keys_is_reported(node: FakeNode, params: dict[str, t.Any]) -> None:
     killed(params, "before-write")
     assert node.initialized
-    with pytest.raises(ModuleFailed, match=r"interrupted before its unseal keys were stored.*move its data directory away") as caught:
+    with pytest.raises(
+        ModuleFailed, match=r"interrupted before its unseal keys were stored.*move its data directory away"
+    ) as caught:
         run(params)
     assert node.url in caught.value.result["msg"]
     node.cluster, node.sealed = None, True  # Wipe and restart the server, as the error advises.
@@ -267,7 +287,9 @@ def test_an_error_after_initialisation_is_reported_as_lost_keys(
     """The next run must fail too, instead of assuming that the keys are stored elsewhere."""
     init = node.init
     monkeypatch.setattr(node, "init", lambda body: (status, ["error decoding given PGP key"] if init(body) else []))
-    with pytest.raises(ModuleFailed, match=rf"unseal keys were stored.*move its data directory away.*answered {status}"):
+    with pytest.raises(
+        ModuleFailed, match=rf"unseal keys were stored.*move its data directory away.*answered {status}"
+    ):
         run(params)
     with pytest.raises(ModuleFailed, match="interrupted before its unseal keys were stored"):
         run(params)
@@ -285,7 +307,9 @@ def test_a_gateway_that_gives_up_before_the_server_is_initialised(
         run(params)
 
 
-def test_a_rejected_init_leaves_no_marker(node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_rejected_init_leaves_no_marker(
+    node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(node, "init", lambda body: (400, ["no"]))
     with pytest.raises(ModuleFailed, match="answered 400: no"):
         run(params)
@@ -297,7 +321,13 @@ def test_keys_are_stored_by_a_command(node: FakeNode, params: dict[str, t.Any], 
     kept = tmp_path / "kept"
     script.write_text(f'#!/bin/sh\ncase "$1" in store) cat > {kept};; read) cat {kept} 2>/dev/null; true;; esac\n')
     script.chmod(0o700)
-    wish = {**params, "shares_file": "", "shares_command": [str(script)], "token_command": [str(script)], "unseal": True}
+    wish = {
+        **params,
+        "shares_file": "",
+        "shares_command": [str(script)],
+        "token_command": [str(script)],
+        "unseal": True,
+    }
     assert run(wish)["changed"]
     assert len(json.loads(kept.read_text())["keys"]) == 5
     assert not node.sealed
@@ -310,7 +340,9 @@ def test_keys_are_returned_on_request(node: FakeNode, params: dict[str, t.Any]) 
     assert len(result["init"]["keys"]) == 5
 
 
-def test_returned_keys_survive_a_later_failure(node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_returned_keys_survive_a_later_failure(
+    node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
     del params["shares_file"]
     monkeypatch.setattr(node, "unseal", lambda body: (500, ["no"]))
     with pytest.raises(ModuleFailed) as caught:
@@ -336,7 +368,9 @@ def test_returned_keys_survive_a_later_failure(node: FakeNode, params: dict[str,
         ({"pgp_keys": ["a"] * 5, "unseal": True}, "unseal is not possible"),
     ],
 )
-def test_bad_input_is_refused_before_any_request(node: FakeNode, params: dict[str, t.Any], extra: dict[str, t.Any], text: str) -> None:
+def test_bad_input_is_refused_before_any_request(
+    node: FakeNode, params: dict[str, t.Any], extra: dict[str, t.Any], text: str
+) -> None:
     with pytest.raises(ModuleFailed, match=text):
         run({**params, **extra})
     assert node.requests == []
@@ -346,7 +380,12 @@ def test_each_key_holder_gets_a_file(node: FakeNode, params: dict[str, t.Any], t
     keys = [tmp_path / name for name in ("ann.gpg", "bob.asc", "eve.key")]
     for key in keys:
         key.write_bytes(bytes([0x98]) + key.name.encode())
-    wish = {**params, "pgp_key_files": [str(key) for key in keys], "share_dir": str(tmp_path / "shares"), "secret_threshold": 2}
+    wish = {
+        **params,
+        "pgp_key_files": [str(key) for key in keys],
+        "share_dir": str(tmp_path / "shares"),
+        "secret_threshold": 2,
+    }
     with pytest.raises(ModuleFailed, match="unseal is not possible with PGP keys"):
         run({**wish, "unseal": True})
     taken = tmp_path / "shares" / "eve.asc"

@@ -13,7 +13,14 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, NoEncryption, PrivateFormat, pkcs7, pkcs12
+from cryptography.hazmat.primitives.serialization import (
+    BestAvailableEncryption,
+    Encoding,
+    NoEncryption,
+    PrivateFormat,
+    pkcs7,
+    pkcs12,
+)
 from cryptography.x509.oid import NameOID
 
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
@@ -22,7 +29,9 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 
 
 def certificate_faults(certificate: str, key: str, ca: str = "") -> list[str]:
-    return pki_certificate.faults(*(text.encode() for text in (certificate, key, ca)), datetime.datetime.now(datetime.timezone.utc))
+    return pki_certificate.faults(
+        *(text.encode() for text in (certificate, key, ca)), datetime.datetime.now(datetime.timezone.utc)
+    )
 
 
 def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
@@ -96,7 +105,9 @@ def test_openssl_accepts_the_chain(ca: dict[str, t.Any], server: dict[str, t.Any
         ({"renew_before_days": 366, "valid_days": 400}, "expires soon"),
     ],
 )
-def test_a_certificate_is_reissued_when_its_options_change(server: dict[str, t.Any], extra: dict[str, t.Any], reason: str | None) -> None:
+def test_a_certificate_is_reissued_when_its_options_change(
+    server: dict[str, t.Any], extra: dict[str, t.Any], reason: str | None
+) -> None:
     run(server)
     key = pathlib.Path(server["privatekey_path"]).read_bytes()
     result = run({**server, **extra})
@@ -112,8 +123,12 @@ def at(days: float) -> datetime.datetime:
 def issued(params: dict[str, t.Any], when: datetime.datetime) -> None:
     """Issue the files as if the current time were `when`."""
     names = pki_certificate.normal_names(params.get("subject_alt_names", []))
-    wanted = pki_certificate.CertificateSpec(params["usage"], params["common_name"], names, params.get("valid_days", 365), 30)
-    place = pki_certificate.CertificatePaths(params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", ""))
+    wanted = pki_certificate.CertificateSpec(
+        params["usage"], params["common_name"], names, params.get("valid_days", 365), 30
+    )
+    place = pki_certificate.CertificatePaths(
+        params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", "")
+    )
     pki_certificate.issue(place, wanted, when)
 
 
@@ -131,7 +146,9 @@ def test_validity_starts_slightly_in_the_past(server: dict[str, t.Any]) -> None:
 
 
 @pytest.mark.parametrize(("days", "text"), [(1, "is not valid before"), (-3651, "expired at")])
-def test_a_ca_that_is_not_valid_now_is_refused_not_replaced(server: dict[str, t.Any], ca: dict[str, t.Any], days: float, text: str) -> None:
+def test_a_ca_that_is_not_valid_now_is_refused_not_replaced(
+    server: dict[str, t.Any], ca: dict[str, t.Any], days: float, text: str
+) -> None:
     issued(ca, at(days))
     before = pathlib.Path(ca["path"]).read_bytes()
     for wish in (ca, server):
@@ -142,7 +159,9 @@ def test_a_ca_that_is_not_valid_now_is_refused_not_replaced(server: dict[str, t.
 
 
 @pytest.mark.parametrize("fault", ["is missing", "does not belong to it"])
-def test_a_ca_without_its_key_is_refused_not_replaced(server: dict[str, t.Any], ca: dict[str, t.Any], fault: str) -> None:
+def test_a_ca_without_its_key_is_refused_not_replaced(
+    server: dict[str, t.Any], ca: dict[str, t.Any], fault: str
+) -> None:
     before = pathlib.Path(ca["path"]).read_bytes()
     os.unlink(ca["privatekey_path"])
     if fault != "is missing":
@@ -157,7 +176,9 @@ def read(*paths: str) -> list[str]:
     return [pathlib.Path(path).read_text() for path in paths]
 
 
-def test_supplied_certificates_are_validated(server: dict[str, t.Any], ca: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_supplied_certificates_are_validated(
+    server: dict[str, t.Any], ca: dict[str, t.Any], tmp_path: pathlib.Path
+) -> None:
     run(server)
     certificate, key, anchor = read(server["path"], server["privatekey_path"], ca["path"])
     other = {**ca, "path": str(tmp_path / "other.pem"), "privatekey_path": str(tmp_path / "other.key")}
@@ -166,7 +187,9 @@ def test_supplied_certificates_are_validated(server: dict[str, t.Any], ca: dict[
     assert certificate_faults(certificate, key, anchor) == []
     assert certificate_faults(certificate, key, other_ca + anchor) == []
     assert certificate_faults(certificate, key) == []
-    assert certificate_faults(certificate, key, other_ca) == ["the certificate was signed by another CA of the same name"]
+    assert certificate_faults(certificate, key, other_ca) == [
+        "the certificate was signed by another CA of the same name"
+    ]
     assert certificate_faults(certificate, other_key, anchor) == ["the key does not belong to the certificate"]
     assert certificate_faults(certificate, "", anchor) == ["the key is missing"]
     assert certificate_faults("", key, anchor) == ["the certificate is missing"]
@@ -192,7 +215,9 @@ def test_a_chain_with_an_intermediate_ca_is_accepted(tmp_path: pathlib.Path) -> 
     assert certificate_faults(leaf, key, middle) == []
     assert certificate_faults(leaf, key, leaf) == []
     (fault,) = certificate_faults(leaf, key, root)
-    assert fault.startswith('the certificate was not signed by the CA, but by "CN=middle": if that is an intermediate CA, its')
+    assert fault.startswith(
+        'the certificate was not signed by the CA, but by "CN=middle": if that is an intermediate CA, its'
+    )
     old = signed("middle", middle_key, "root", root_key, ca=True, start=-20)
     (fault,) = certificate_faults(leaf + old, key, root)
     assert fault.startswith("the intermediate CA expired at")
@@ -219,7 +244,9 @@ def test_corporate_certificate_formats_are_validated_like_openssl(tmp_path: path
         'begins with the certificate of "CN=middle"': [(middle.encode() + leaf.encode(), key)],
         "is DER: openssl x509": [(certificate.public_bytes(Encoding.DER), key)],
         "is DER: openssl pkey": [(chain, leaf_key.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption()))],
-        "is PKCS#12: openssl pkcs12": [(pkcs12.serialize_key_and_certificates(b"n", leaf_key, certificate, None, password), key)],
+        "is PKCS#12: openssl pkcs12": [
+            (pkcs12.serialize_key_and_certificates(b"n", leaf_key, certificate, None, password), key)
+        ],
         "is PKCS#7: openssl pkcs7 -print": [(pkcs7.serialize_certificates(both, pem), key)],
         "is PKCS#7: openssl pkcs7 -inform DER": [(pkcs7.serialize_certificates(both, Encoding.DER), key)],
         "has a passphrase": [
@@ -252,7 +279,9 @@ def test_corporate_certificate_formats_are_validated_like_openssl(tmp_path: path
 
 def signed(name: str, key: t.Any, issuer: str, issuer_key: t.Any, ca: bool, start: float = -1) -> str:
     subject, by = (x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, text)]) for text in (name, issuer))
-    builder = x509.CertificateBuilder(by, subject, key.public_key(), x509.random_serial_number(), at(start), at(start + 10))
+    builder = x509.CertificateBuilder(
+        by, subject, key.public_key(), x509.random_serial_number(), at(start), at(start + 10)
+    )
     builder = builder.add_extension(x509.BasicConstraints(ca=ca, path_length=None), critical=True)
     return builder.sign(issuer_key, hashes.SHA256()).public_bytes(Encoding.PEM).decode()
 
@@ -279,7 +308,9 @@ def test_the_mode_of_a_key_is_repaired(server: dict[str, t.Any]) -> None:
     assert stat.S_IMODE(os.stat(server["privatekey_path"]).st_mode) == 0o600
 
 
-@pytest.mark.parametrize(("mode", "changed"), [(0o640, False), (0o400, False), (0o440, False), (0o660, True), (0o604, True)])
+@pytest.mark.parametrize(
+    ("mode", "changed"), [(0o640, False), (0o400, False), (0o440, False), (0o660, True), (0o604, True)]
+)
 def test_the_mode_of_a_key_is_no_reason_for_a_new_certificate(
     server: dict[str, t.Any], ca: dict[str, t.Any], mode: int, changed: bool
 ) -> None:

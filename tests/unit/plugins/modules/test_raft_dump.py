@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of dumps of a real PostgreSQL database. The servers are fakes, because only sealing and unsealing matter here."""
+"""Tests of dumps of a real PostgreSQL database.
+
+The servers are fakes, because only sealing and unsealing matter here.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +25,11 @@ from tools.local_database import PASSWORD, Postgres, programs
 psycopg = pytest.importorskip("psycopg")
 
 TABLES = """
-CREATE TABLE IF NOT EXISTS openbao_kv_store (parent_path text COLLATE "C" NOT NULL, path text COLLATE "C", key text COLLATE "C",
+CREATE TABLE IF NOT EXISTS openbao_kv_store (parent_path text COLLATE "C" NOT NULL, path text COLLATE "C",
+  key text COLLATE "C",
   value bytea, PRIMARY KEY (path, key));
-CREATE TABLE IF NOT EXISTS openbao_kv_store_fence (one boolean PRIMARY KEY DEFAULT true CHECK (one), cluster_id text NOT NULL,
+CREATE TABLE IF NOT EXISTS openbao_kv_store_fence (one boolean PRIMARY KEY DEFAULT true CHECK (one),
+  cluster_id text NOT NULL,
   term bigint NOT NULL, node_id text NOT NULL);
 TRUNCATE openbao_kv_store, openbao_kv_store_fence;
 """
@@ -62,11 +67,19 @@ class Place:
     def fill(self, seal: Seal, cluster_id: str = "c1", layout: str = "holdfast") -> None:
         """Fill the tables with the state of a new cluster that has this seal."""
         self.query(TABLES)
-        config = f'{{"type": "shamir", "secret_shares": {len(seal.shares)}, "secret_threshold": {seal.threshold}}}'.encode()
-        values = {"core/seal-config": config, "core/hsm/barrier-unseal-keys": seal.blob, **dict.fromkeys(NAMES[layout], b"\0x")}
+        config = (
+            f'{{"type": "shamir", "secret_shares": {len(seal.shares)}, "secret_threshold": {seal.threshold}}}'.encode()
+        )
+        values = {
+            "core/seal-config": config,
+            "core/hsm/barrier-unseal-keys": seal.blob,
+            **dict.fromkeys(NAMES[layout], b"\0x"),
+        }
         for name, value in values.items():
             self.put(name, value)
-        self.query("INSERT INTO openbao_kv_store_fence (cluster_id, term, node_id) VALUES (%s, 7, 'n1.000000')", cluster_id)
+        self.query(
+            "INSERT INTO openbao_kv_store_fence (cluster_id, term, node_id) VALUES (%s, 7, 'n1.000000')", cluster_id
+        )
 
     def put(self, name: str, value: bytes) -> None:
         path, _slash, key = name.rpartition("/")
@@ -76,7 +89,13 @@ class Place:
         return {path[1:] + key for path, key in self.query("SELECT path, key FROM openbao_kv_store")}
 
     def run(self, state: str, name: str = "a.dump", check: bool = False, **given: t.Any) -> dict[str, t.Any]:
-        wish = {"connection_url": self.url, "path": str(self.folder / name), "state": state, "shares": self.seal.shares, "wait_timeout": 30}
+        wish = {
+            "connection_url": self.url,
+            "path": str(self.folder / name),
+            "state": state,
+            "shares": self.seal.shares,
+            "wait_timeout": 30,
+        }
         return run_module(raft_dump.main, self.lab.params(self.nodes[0].cluster, **{**wish, **given}), check)
 
 
@@ -160,7 +179,10 @@ def test_a_failed_restore_keeps_the_existing_data(place: Place) -> None:
     place.query("DELETE FROM openbao_kv_store WHERE key = 'early'")
     place.query("ALTER TABLE openbao_kv_store ADD CHECK (key <> 'early')")
     before = place.names()
-    with pytest.raises(ModuleFailed, match=r"holds what it held before: .*violates check constraint.*The state before the restore is in"):
+    with pytest.raises(
+        ModuleFailed,
+        match=r"holds what it held before: .*violates check constraint.*The state before the restore is in",
+    ):
         place.run("restored")
     assert place.names() == before
     assert place.query("SELECT node_id FROM openbao_kv_store_fence") == [("n1.000000",)]
@@ -174,7 +196,9 @@ def test_client_programs_newer_than_the_database_work(
     place.run("saved")
     real, own = shutil.which("pg_restore"), tmp_path_factory.mktemp("bin")
     later = own / "pg_restore"
-    later.write_text(f'#!/bin/sh\ncase "$*" in *--data-only*) echo \'SET transaction_timeout = 0;\';; esac\nexec {real} "$@"\n')
+    later.write_text(
+        f'#!/bin/sh\ncase "$*" in *--data-only*) echo \'SET transaction_timeout = 0;\';; esac\nexec {real} "$@"\n'
+    )
     later.chmod(0o755)
     monkeypatch.setenv("PATH", f"{own}:{os.environ['PATH']}")
     place.put("logical/later", b"x")
@@ -187,10 +211,15 @@ def test_client_programs_older_than_the_database_are_reported(
 ) -> None:
     """CentOS's default pg_dump is older than every supported database version, and refuses to dump them."""
     own = tmp_path_factory.mktemp("older")
-    (own / "pg_dump").write_text("#!/bin/sh\necho 'pg_dump: error: server version: 15.18; pg_dump version: 13.23' >&2\nexit 1\n")
+    (own / "pg_dump").write_text(
+        "#!/bin/sh\necho 'pg_dump: error: server version: 15.18; pg_dump version: 13.23' >&2\nexit 1\n"
+    )
     (own / "pg_dump").chmod(0o755)
     monkeypatch.setenv("PATH", f"{own}:{os.environ['PATH']}")
-    with pytest.raises(ModuleFailed, match=r"pg_dump version: 13\.23\. Install PostgreSQL's client programs in the version of the server"):
+    with pytest.raises(
+        ModuleFailed,
+        match=r"pg_dump version: 13\.23\. Install PostgreSQL's client programs in the version of the server",
+    ):
         place.run("saved")
 
 
@@ -226,7 +255,9 @@ def test_a_dump_of_another_cluster_needs_an_empty_database(place: Place, started
     place.fill(foreign, "c2")
     place.run("saved")
     place.fill(own)
-    with pytest.raises(ModuleFailed, match="is from another cluster than the one whose data the database holds; nothing was changed"):
+    with pytest.raises(
+        ModuleFailed, match="is from another cluster than the one whose data the database holds; nothing was changed"
+    ):
         place.run("restored", shares=foreign.shares)
     assert len(list(place.folder.iterdir())) == 1
     assert place.run("absent")["changed"]
@@ -235,7 +266,9 @@ def test_a_dump_of_another_cluster_needs_an_empty_database(place: Place, started
         place.query(TABLES)
     result = place.run("restored", url=["https://127.0.0.1:1"], shares=foreign.shares)
     assert (result["unsealed"], result["backup_file"]) == ([], "")
-    assert place.query("SELECT cluster_id, term FROM openbao_kv_store_fence") == [("", 0)], "whoever is built on it may claim it"
+    assert place.query("SELECT cluster_id, term FROM openbao_kv_store_fence") == [("", 0)], (
+        "whoever is built on it may claim it"
+    )
 
 
 def test_tables_of_another_cluster_are_not_removed(place: Place) -> None:
@@ -243,7 +276,9 @@ def test_tables_of_another_cluster_are_not_removed(place: Place) -> None:
     before = place.names()
     for shares in (Seal.make(5, 3).shares, []):
         for check in (True, False):
-            with pytest.raises(ModuleFailed, match=r"do not open the data in the table openbao_kv_store, .* nothing was removed"):
+            with pytest.raises(
+                ModuleFailed, match=r"do not open the data in the table openbao_kv_store, .* nothing was removed"
+            ):
                 place.run("absent", check=check, shares=shares)
     assert place.names() == before
     assert place.run("absent")["changed"]
@@ -267,7 +302,9 @@ def test_errors_contain_no_secret(place: Place, monkeypatch: pytest.MonkeyPatch)
     assert list(place.folder.iterdir()) == []
 
 
-def test_the_environment_is_used_without_a_url(place: Place, postgres: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_environment_is_used_without_a_url(
+    place: Place, postgres: Postgres, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with pytest.raises(ModuleFailed, match="the database's address is not known"):
         place.run("saved", connection_url="")
     for name, value in {

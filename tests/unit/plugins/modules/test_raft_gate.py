@@ -121,7 +121,11 @@ def test_a_server_is_known_by_its_address(lab: Lab, cluster: FakeCluster) -> Non
         "vault2": lab.nodes["n2"].url.upper().replace("HTTPS", "https") + "/",
         "vault3": lab.nodes["n3"].url,
     }
-    assert gate(lab, cluster, "dispensable", members=members, node_id="vault2")["serving"] == {"n1": True, "n2": True, "n3": True}
+    assert gate(lab, cluster, "dispensable", members=members, node_id="vault2")["serving"] == {
+        "n1": True,
+        "n2": True,
+        "n3": True,
+    }
     gate(lab, cluster, "serving", members=members, node_id="vault2")
     lab.nodes["n2"].sealed = True
     refused(lab, cluster, "dispensable", "n2 is sealed", members=members, node_id="vault3")
@@ -130,7 +134,11 @@ def test_a_server_is_known_by_its_address(lab: Lab, cluster: FakeCluster) -> Non
 
 def test_a_non_member_is_not_safe_to_restart(lab: Lab, cluster: FakeCluster) -> None:
     refused(
-        lab, cluster, "dispensable", "vault3 is no member of this cluster, which has n1 .*name servers by their node_id", node_id="vault3"
+        lab,
+        cluster,
+        "dispensable",
+        "vault3 is no member of this cluster, which has n1 .*name servers by their node_id",
+        node_id="vault3",
     )
 
 
@@ -156,7 +164,9 @@ def test_a_sealed_openbao_member_is_not_matched_by_address(lab: Lab, cluster: Fa
         ({}, "n1", "n1", True),  # holdfast servers.
     ],
 )
-def test_rollback_is_unsafe_once_a_newer_version_leads(versions: dict[str, str], leader: str, node_id: str, found: bool) -> None:
+def test_rollback_is_unsafe_once_a_newer_version_leads(
+    versions: dict[str, str], leader: str, node_id: str, found: bool
+) -> None:
     servers = tuple(Server(name, f"{name}:8201", voter=True, leader=name == leader) for name in ("n1", "n2", "n3"))
     assert ClusterObservation(ClusterView(servers), {}, versions=versions).way_back(node_id) is found
 
@@ -170,5 +180,9 @@ def test_the_last_leader_of_a_version_waits_for_all_others(lab: Lab, monkeypatch
     assert not gate(lab, cluster, "dispensable", "n1")["way_back"]
     cluster.members["n5"].healthy = False
     refused(
-        lab, cluster, "dispensable", r"it is the leader and runs .+ all others have to be healthy first .n5 is not healthy.", node_id="n1"
+        lab,
+        cluster,
+        "dispensable",
+        r"it is the leader and runs .+ all others have to be healthy first .n5 is not healthy.",
+        node_id="n1",
     )

@@ -11,7 +11,12 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_mo
 
 
 def location(place: pathlib.Path) -> dict[str, object]:
-    return {"location": {"service_manager": "process", **{f"{name}_dir": str(place / name) for name in ("config", "data", "run", "log")}}}
+    return {
+        "location": {
+            "service_manager": "process",
+            **{f"{name}_dir": str(place / name) for name in ("config", "data", "run", "log")},
+        }
+    }
 
 
 def test_a_host_without_a_server_has_no_data(tmp_path: pathlib.Path) -> None:

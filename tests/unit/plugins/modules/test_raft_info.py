@@ -37,7 +37,15 @@ def test_one_call_returns_the_whole_cluster_state(lab: Lab) -> None:
         ("n3", "follower", "voter", 10),
     ]
     assert len({line.index(word) for line, word in zip(result["table"], ("address", "127", "127", "127"))}) == 1
-    assert result["table"][0].split() == ["node_id", "address", "state", "voter", "applied_index", "healthy", "api_address"]
+    assert result["table"][0].split() == [
+        "node_id",
+        "address",
+        "state",
+        "voter",
+        "applied_index",
+        "healthy",
+        "api_address",
+    ]
     assert cluster.token not in json.dumps(result)
 
 
@@ -89,7 +97,10 @@ def test_each_problem_is_reported_once(lab: Lab) -> None:
     assert lab.nodes["n2"].url in problem
     new = lab.node("n4")
     urls = [lab.nodes[name].url for name in ("n1", "n3", "n4")]
-    assert run(lab.params(cluster, url=urls))["problems"] == ["the server n2 is not healthy", f"{new.url} is not initialised"]
+    assert run(lab.params(cluster, url=urls))["problems"] == [
+        "the server n2 is not healthy",
+        f"{new.url} is not initialised",
+    ]
 
 
 @pytest.mark.parametrize("forgetful", [False, True])
@@ -151,7 +162,9 @@ def test_the_configuration_of_autopilot_is_not_the_membership(lab: Lab, monkeypa
     node = lab.nodes["n1"]
     answer = node.answer
     monkeypatch.setattr(
-        node, "answer", lambda m, p, t, r: (403, ["denied"]) if p.endswith("autopilot/configuration") else answer(m, p, t, r)
+        node,
+        "answer",
+        lambda m, p, t, r: (403, ["denied"]) if p.endswith("autopilot/configuration") else answer(m, p, t, r),
     )
     result = run(lab.params(cluster))
     assert (result["membership_error"], result["problems"], result["autopilot"]) == ("", [], {})
@@ -178,7 +191,9 @@ def test_a_standby_is_used_when_the_leaders_certificate_is_refused(lab: Lab) -> 
     assert "no TLS connection" in result["problems"][0]
 
 
-def test_options_are_read_from_the_environment(lab: Lab, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+def test_options_are_read_from_the_environment(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
+) -> None:
     cluster = lab.cluster("n1", "n2")
     monkeypatch.setenv("VAULT_ADDR", "https://127.0.0.1:1")
     monkeypatch.setenv("BAO_ADDR", ",".join(node.url for node in lab.nodes.values()))
@@ -238,7 +253,9 @@ def test_the_namespace_is_sent_only_for_policies(lab: Lab, monkeypatch: pytest.M
 
 
 @pytest.mark.parametrize("value", ["", "7"])
-def test_an_empty_timeout_in_the_environment_counts_as_unset(lab: Lab, monkeypatch: pytest.MonkeyPatch, value: str) -> None:
+def test_an_empty_timeout_in_the_environment_counts_as_unset(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch, value: str
+) -> None:
     monkeypatch.setenv("BAO_CLIENT_TIMEOUT", value)
     given = {name: text for name, text in lab.params(lab.cluster("n1")).items() if name != "timeout"}
     assert run(given)["members"]
@@ -263,7 +280,9 @@ def test_quorum_loss_is_reported_with_advice(lab: Lab, monkeypatch: pytest.Monke
     cluster.leader = "n1"
     standby = lab.nodes["n3"]
     answer = standby.answer
-    monkeypatch.setattr(standby, "answer", lambda *request: (500, ["no leader"]) if "storage/raft" in str(request) else answer(*request))
+    monkeypatch.setattr(
+        standby, "answer", lambda *request: (500, ["no leader"]) if "storage/raft" in str(request) else answer(*request)
+    )
     info = run_module(raft_info.main, lab.params(cluster))
     assert [finding["rule"] for finding in info["findings"]] == ["stopped", "stopped"]
     text = info["membership_error"]

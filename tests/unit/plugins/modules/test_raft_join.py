@@ -33,7 +33,9 @@ def joiner(lab: Lab, cluster: FakeCluster) -> FakeNode:
 @pytest.fixture
 def params(lab: Lab, cluster: FakeCluster, joiner: FakeNode) -> dict[str, t.Any]:
     leader = lab.nodes["n1"].url
-    return lab.params(cluster, url=joiner.url, node_id="n2", leader_api_addr=leader, shares=cluster.shares, wait_timeout=15)
+    return lab.params(
+        cluster, url=joiner.url, node_id="n2", leader_api_addr=leader, shares=cluster.shares, wait_timeout=15
+    )
 
 
 def test_one_call_joins_and_unseals(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
@@ -67,7 +69,9 @@ def test_a_join_survives_a_leader_change(lab: Lab, monkeypatch: pytest.MonkeyPat
         return answer
 
     monkeypatch.setattr(joiner, moment, then_elect)
-    wish = lab.params(cluster, url=joiner.url, node_id="n4", leader_api_addr=first.url, shares=cluster.shares, wait_timeout=15)
+    wish = lab.params(
+        cluster, url=joiner.url, node_id="n4", leader_api_addr=first.url, shares=cluster.shares, wait_timeout=15
+    )
     wish["cluster_url"] = [node.url for node in lab.nodes.values() if node is not joiner]
     assert run(wish)["state"] == {"initialized": True, "sealed": False, "role": "voter"}
     assert cluster.leader != first.node_id
@@ -92,7 +96,9 @@ def test_a_removed_server_with_its_old_data_is_not_waited_for(
     del cluster.members["n2"]
     joiner.sealed = True
     monkeypatch.setattr(raft_join_module, "HEALTH_TIMEOUT_S", 0.2)
-    with pytest.raises(ModuleFailed, match=r"has no member n2.*If that server was removed from the cluster, stop it, move its data"):
+    with pytest.raises(
+        ModuleFailed, match=r"has no member n2.*If that server was removed from the cluster, stop it, move its data"
+    ):
         run({**params, "wait_timeout": 3600})
 
 
@@ -131,7 +137,9 @@ def test_retry_is_waited_for(joiner: FakeNode, params: dict[str, t.Any]) -> None
 
 
 @pytest.mark.parametrize("loses", [True, False])
-def test_a_server_joins_as_a_non_voter(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any], loses: bool) -> None:
+def test_a_server_joins_as_a_non_voter(
+    cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any], loses: bool
+) -> None:
     """With a Shamir seal, OpenBao ignores non_voter, so the module demotes the server."""
     joiner.loses_non_voter = loses
     assert run({**params, "non_voter": True})["state"]["role"] == "non_voter"
@@ -163,19 +171,25 @@ def test_wrong_shares_leave_it_joinable(cluster: FakeCluster, params: dict[str, 
     assert run(params)["state"]["role"] == "voter"
 
 
-def test_a_join_killed_between_the_phases_is_resumed(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_join_killed_between_the_phases_is_resumed(
+    lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]
+) -> None:
     joiner.answer("POST", "sys/storage/raft/join", "", f'{{"leader_api_addr": "{lab.nodes["n1"].url}"}}'.encode())
     assert run(params)["state"]["role"] == "voter"
 
 
-def test_a_join_killed_during_phase_two_starts_over(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_join_killed_during_phase_two_starts_over(
+    cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]
+) -> None:
     """The leader lists a learner whose server restarted empty. It never voted, so it is removed and joins again."""
     cluster.members["n2"] = Member(joiner.address, healthy=False)
     assert run(params)["state"]["role"] == "voter"
     assert cluster.calls[0] == "remove-peer n2"
 
 
-def test_an_empty_server_cannot_take_over_a_voters_node_id(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_an_empty_server_cannot_take_over_a_voters_node_id(
+    cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]
+) -> None:
     cluster.members["n2"] = Member(joiner.address, voter=True, healthy=False)
     with pytest.raises(ModuleFailed, match="is a voter of this cluster already") as caught:
         run(params)
@@ -183,7 +197,9 @@ def test_an_empty_server_cannot_take_over_a_voters_node_id(cluster: FakeCluster,
     assert "holdfast.raft.shrink -e holdfast_remove=n2 -e holdfast_wipe=false" in str(caught.value)
 
 
-def test_replace_removes_the_old_member_first(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_replace_removes_the_old_member_first(
+    lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]
+) -> None:
     for name in ("n3", "n4"):
         other = lab.node(name)
         other.cluster, other.sealed = cluster, False
@@ -193,7 +209,9 @@ def test_replace_removes_the_old_member_first(lab: Lab, cluster: FakeCluster, jo
     assert cluster.calls[0] == "remove-peer n2"
 
 
-def test_a_node_id_in_use_is_refused(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_node_id_in_use_is_refused(
+    lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]
+) -> None:
     other = lab.node("n9")
     other.cluster, other.sealed = cluster, False
     cluster.members["n9"] = Member(other.address, rounds=10**6)
@@ -208,17 +226,26 @@ def test_a_server_of_another_cluster_is_refused(lab: Lab, params: dict[str, t.An
         run({**params, "url": lab.nodes["m1"].url, "node_id": "m1"})
 
 
-def test_a_server_of_a_restored_copy_of_the_cluster_is_refused(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
+def test_a_server_of_a_restored_copy_of_the_cluster_is_refused(
+    lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]
+) -> None:
     """The restore gave it this cluster's cluster_id, but it has a different leader."""
     lab.cluster("m1").cluster_id = cluster.cluster_id
     with pytest.raises(ModuleFailed, match=r"is a server of another cluster.*move its data directory away"):
         run({**params, "url": lab.nodes["m1"].url, "node_id": "m1"})
 
 
-def test_an_address_that_belongs_to_another_member_is_refused(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
-    """Two hosts have the same address. The server there may be its cluster's only member, so its data must not be touched."""
+def test_an_address_that_belongs_to_another_member_is_refused(
+    lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]
+) -> None:
+    """Two hosts have the same address.
+
+    The server there may be its cluster's only member, so its data must not be touched.
+    """
     for node in [node for node in lab.nodes.values() if node.cluster is cluster]:
-        with pytest.raises(ModuleFailed, match=f"belongs to {node.node_id} of this cluster, which has no member n8") as caught:
+        with pytest.raises(
+            ModuleFailed, match=f"belongs to {node.node_id} of this cluster, which has no member n8"
+        ) as caught:
             run({**params, "url": node.url, "node_id": "n8"})
         assert "If that server was removed" in str(caught.value)
 
@@ -236,7 +263,8 @@ def test_an_unreachable_leader_is_reported(joiner: FakeNode, params: dict[str, t
 
 
 @pytest.mark.parametrize(
-    ("trusted", "cure"), [("", "give the CA of that certificate with leader_ca_cert_file"), ("ca.pem", "leader_tls_servername$")]
+    ("trusted", "cure"),
+    [("", "give the CA of that certificate with leader_ca_cert_file"), ("ca.pem", "leader_tls_servername$")],
 )
 def test_a_failed_challenge_suggests_the_missing_tls_option(
     lab: Lab, joiner: FakeNode, params: dict[str, t.Any], trusted: str, cure: str
@@ -244,25 +272,33 @@ def test_a_failed_challenge_suggests_the_missing_tls_option(
     """OpenBao and Vault write the reason only to their logs."""
     joiner.join = lambda _body: (500, ["failed to join raft cluster: failed to get raft challenge"])  # type: ignore[method-assign]
     wish = {**params, "leader_ca_cert_file": str(lab.tls / trusted) if trusted else None}
-    with pytest.raises(ModuleFailed, match=f"failed to get raft challenge; the joining server cannot reach the leader, or .*{cure}"):
+    with pytest.raises(
+        ModuleFailed, match=f"failed to get raft challenge; the joining server cannot reach the leader, or .*{cure}"
+    ):
         run(wish)
 
 
 def test_wiping_a_member_is_not_advised_when_no_leader_responds(params: dict[str, t.Any]) -> None:
     run(params)
-    with pytest.raises(ModuleFailed, match=r"no leader reached to confirm the join: https://127\.0\.0\.1:1: ") as caught:
+    with pytest.raises(
+        ModuleFailed, match=r"no leader reached to confirm the join: https://127\.0\.0\.1:1: "
+    ) as caught:
         run({**params, "leader_api_addr": "https://127.0.0.1:1", "wait_timeout": 1})
     assert "data directory" not in str(caught.value)
 
 
-def test_wiping_is_not_advised_when_the_token_cannot_read_the_membership(cluster: FakeCluster, params: dict[str, t.Any]) -> None:
+def test_wiping_is_not_advised_when_the_token_cannot_read_the_membership(
+    cluster: FakeCluster, params: dict[str, t.Any]
+) -> None:
     run(params)
     with pytest.raises(ModuleFailed, match="permission denied") as caught:
         run({**params, "token": "s.another"})
     assert "data directory" not in str(caught.value)
 
 
-def test_all_parameters_are_sent(lab: Lab, joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_all_parameters_are_sent(
+    lab: Lab, joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
     sent: list[dict[str, t.Any]] = []
     join = joiner.join
     monkeypatch.setattr(joiner, "join", lambda body: (sent.append(body), join(body))[1])
@@ -299,8 +335,14 @@ def test_all_parameters_are_sent(lab: Lab, joiner: FakeNode, params: dict[str, t
     [
         ({"leader_client_cert": CERT}, "must be given together"),
         ({"leader_client_key": KEY}, "must be given together"),
-        ({"leader_client_cert": "x", "leader_client_key": KEY}, "leader_client_cert is not PEM: it contains no certificate"),
-        ({"leader_client_cert": CERT, "leader_client_key": CERT}, "leader_client_key is not PEM: it contains no private key"),
+        (
+            {"leader_client_cert": "x", "leader_client_key": KEY},
+            "leader_client_cert is not PEM: it contains no certificate",
+        ),
+        (
+            {"leader_client_cert": CERT, "leader_client_key": CERT},
+            "leader_client_key is not PEM: it contains no private key",
+        ),
         ({"leader_ca_cert": "x"}, "leader_ca_cert is not PEM"),
         ({"leader_ca_cert": CERT, "leader_ca_cert_file": "/x"}, "mutually exclusive"),
         ({"leader_ca_cert_file": "/no/such"}, "cannot be read"),
@@ -316,10 +358,19 @@ def test_all_parameters_are_sent(lab: Lab, joiner: FakeNode, params: dict[str, t
             "after secret_access_key, auto_join has a word without an equals",
         ),
         ({"auto_join": "region=eu secret_access_key=planted-secret"}, "auto_join names no provider"),
-        ({"auto_join": "provider=aws session_token=planted-secret session_token=x"}, "auto_join has the key session_token twice"),
-        ({"auto_join": 'provider=aws session_token="planted-secret'}, "the key session_token of auto_join has no value"),
+        (
+            {"auto_join": "provider=aws session_token=planted-secret session_token=x"},
+            "auto_join has the key session_token twice",
+        ),
+        (
+            {"auto_join": 'provider=aws session_token="planted-secret'},
+            "the key session_token of auto_join has no value",
+        ),
         ({"auto_join": "provider=aws password=planted-secret", "auto_join_port": "many"}, "auto_join_port"),
-        ({"auto_join": "provider=aws password=planted-secret", "auto_join_scheme": "ftp"}, "value of auto_join_scheme must be one of"),
+        (
+            {"auto_join": "provider=aws password=planted-secret", "auto_join_scheme": "ftp"},
+            "value of auto_join_scheme must be one of",
+        ),
         ({"auto_join": "provider=aws password=planted-secret", "no_such": 1}, "Unsupported parameters"),
         ({"auto_join_port": 0}, "auto_join_port must be between 1 and 65535, not 0"),
         ({"auto_join_port": 65536}, "must be between 1 and 65535"),
@@ -351,10 +402,14 @@ def test_bad_input_is_refused_before_any_request(
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_only_holdfast_accepts_an_address_together_with_auto_join(joiner: FakeNode, params: dict[str, t.Any], check: bool) -> None:
+def test_only_holdfast_accepts_an_address_together_with_auto_join(
+    joiner: FakeNode, params: dict[str, t.Any], check: bool
+) -> None:
     """OpenBao and Vault would return an error that does not explain the cause."""
     both = {**params, "auto_join": "provider=aws secret_access_key=planted-secret"}
-    with pytest.raises(ModuleFailed, match="OpenBao and Vault refuse leader_api_addr together with auto_join: give one of them"):
+    with pytest.raises(
+        ModuleFailed, match="OpenBao and Vault refuse leader_api_addr together with auto_join: give one of them"
+    ):
         run(both, check)
     assert joiner.joins == []
     joiner.holdfast = True
@@ -389,11 +444,19 @@ def test_the_module_log_contains_no_secret(
         assert secret not in str(logged) + str(caught.value.result)
 
 
-def test_a_background_join_is_reported_as_joining(joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_background_join_is_reported_as_joining(
+    joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
     warnings: list[str] = []
     monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     joiner.holdfast = True
-    wish = {**params, "cluster_url": [params["leader_api_addr"]], "leader_api_addr": "https://127.0.0.1:1", "retry": True, "wait": False}
+    wish = {
+        **params,
+        "cluster_url": [params["leader_api_addr"]],
+        "leader_api_addr": "https://127.0.0.1:1",
+        "retry": True,
+        "wait": False,
+    }
     wish["log_command"] = "journalctl -u holdfast"
     predicted = run(wish, check=True)
     assert joiner.joins == []
@@ -405,13 +468,16 @@ def test_a_background_join_is_reported_as_joining(joiner: FakeNode, params: dict
         "pending": True,
         "since": "2026-11-26T13:40:01Z",
         "attempts": 2,
-        "candidates": [{"address": "10.0.0.9:8200", "class": "no_answer"}, {"address": "10.0.0.8:8200", "class": "sealed"}],
+        "candidates": [
+            {"address": "10.0.0.9:8200", "class": "no_answer"},
+            {"address": "10.0.0.8:8200", "class": "sealed"},
+        ],
     }
     (warning,) = warnings
     assert warning == (
-        f"{joiner.url}: 2 attempts failed since 2026-11-26T13:40:01Z; 10.0.0.9:8200: no usable answer (not reachable, no TLS, or a "
-        "certificate that is not trusted); 10.0.0.8:8200: sealed or without a leader; the exact reasons are in the log of that server, "
-        "shown on its host by: journalctl -u holdfast"
+        f"{joiner.url}: 2 attempts failed since 2026-11-26T13:40:01Z; 10.0.0.9:8200: no usable answer (not reachable, "
+        "no TLS, or a certificate that is not trusted); 10.0.0.8:8200: sealed or without a leader; the exact reasons "
+        "are in the log of that server, shown on its host by: journalctl -u holdfast"
     )
     assert not run(wish)["changed"]
     done = run({**wish, "leader_api_addr": params["leader_api_addr"], "wait": True})
@@ -428,7 +494,8 @@ def test_a_background_join_that_times_out_is_reported(joiner: FakeNode, params: 
         "wait_timeout": 1,
     }
     with pytest.raises(
-        ModuleFailed, match=r"timed out after 1 s.*; the exact reasons are in the log of that server; completed .* join request$"
+        ModuleFailed,
+        match=r"timed out after 1 s.*; the exact reasons are in the log of that server; completed .* join request$",
     ) as caught:
         run(wish)
     assert "join_status" not in caught.value.result
@@ -437,7 +504,9 @@ def test_a_background_join_that_times_out_is_reported(joiner: FakeNode, params: 
     with pytest.raises(ModuleFailed, match=told) as caught:
         run({**wish, "log_command": "tail -n 50 /x/holdfast.log"})
     assert caught.value.result["join_status"]["candidates"][0]["class"] == "no_answer"
-    with pytest.raises(ModuleFailed, match=r"failed to get raft challenge; .*; the exact reasons are in the log of .*: journalctl -u x"):
+    with pytest.raises(
+        ModuleFailed, match=r"failed to get raft challenge; .*; the exact reasons are in the log of .*: journalctl -u x"
+    ):
         run({**wish, "retry": False, "log_command": "journalctl -u x"})
 
 

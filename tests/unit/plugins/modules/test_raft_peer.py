@@ -38,13 +38,16 @@ def test_two_servers_including_the_leader_are_removed(lab: Lab, cluster: FakeClu
     assert again["steps"] == []
 
 
-def test_a_voter_that_gets_no_log_does_not_count(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_voter_that_gets_no_log_does_not_count(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Autopilot calls it healthy, but a cluster of this voter and one other could not commit writes."""
     monkeypatch.setattr(replication, "REPLICATION_TIMEOUT_S", 0.2)
     run(lab.params(cluster, node_ids=["n4", "n5"], state="absent"))
     lab.nodes["n3"].stuck_at = cluster.index
     with pytest.raises(
-        ModuleFailed, match=r"only 1 of 2 voters would be known to be healthy.*n3 responds but does not receive the Raft log"
+        ModuleFailed,
+        match=r"only 1 of 2 voters would be known to be healthy.*n3 responds but does not receive the Raft log",
     ):
         run(lab.params(cluster, node_ids=["n2"], state="absent", wait_timeout=1))
     assert run(lab.params(cluster, node_ids=["n3"], state="absent"))["steps"] == ["remove n3"]
@@ -144,7 +147,9 @@ def test_missing_autopilot_state_after_an_election_is_waited_out(lab: Lab, clust
     assert run(lab.params(cluster, node_ids=["n4"], state="absent"))["changed"]
 
 
-def test_a_transient_autopilot_error_is_waited_out(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_transient_autopilot_error_is_waited_out(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """It must not be mistaken for a missing permission."""
     answers = iter([(500, ["local node not active but active cluster node not found"])])
     for node in lab.nodes.values():
@@ -154,11 +159,15 @@ def test_a_transient_autopilot_error_is_waited_out(lab: Lab, cluster: FakeCluste
 
 
 @pytest.mark.parametrize("leaving", ["n1", "n4"])
-def test_a_token_that_cannot_read_health_is_reported(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, leaving: str) -> None:
+def test_a_token_that_cannot_read_health_is_reported(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, leaving: str
+) -> None:
     """The error must not advise quorum recovery for a healthy cluster."""
     for node in lab.nodes.values():
         monkeypatch.setattr(node, "_autopilot_state", lambda: (403, ["permission denied"]))
-    with pytest.raises(ModuleFailed, match="the token needs the capability read on sys/storage/raft/autopilot/state") as caught:
+    with pytest.raises(
+        ModuleFailed, match="the token needs the capability read on sys/storage/raft/autopilot/state"
+    ) as caught:
         run(lab.params(cluster, node_ids=[leaving], state="absent", wait_timeout=3600))
     assert "quorum" not in str(caught.value)
     assert "bring" not in str(caught.value)
@@ -176,7 +185,9 @@ def test_permissions_for_later_steps_are_checked_first(lab: Lab, cluster: FakeCl
         run(lab.params(cluster, node_ids=["n4"], state="absent"), check)
 
 
-def test_a_partial_failure_reports_the_completed_steps(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_partial_failure_reports_the_completed_steps(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The token cannot query its capabilities, so the failure is not detected in advance."""
     cluster.capabilities, cluster.denied = [], {"sys/step-down"}
     with pytest.raises(ModuleFailed, match="permission denied; completed before the error: remove n4") as caught:
@@ -195,7 +206,9 @@ def test_one_address_of_many_is_enough(lab: Lab, cluster: FakeCluster) -> None:
     lab.nodes["n2"].sealed = True
     urls = ["https://127.0.0.1:1", lab.nodes["n2"].url, lab.nodes["n3"].url]
     assert run(lab.params(cluster, url=urls, node_ids=["n4"], state="absent"))["changed"]
-    with pytest.raises(ModuleFailed, match=r"no leader found:.*127\.0\.0\.1:1.*sealed or not initialised\. Unseal them first"):
+    with pytest.raises(
+        ModuleFailed, match=r"no leader found:.*127\.0\.0\.1:1.*sealed or not initialised\. Unseal them first"
+    ):
         run(lab.params(cluster, url=urls[:2], node_ids=["n5"], state="absent", wait_timeout=1))
 
 
@@ -205,7 +218,9 @@ def test_quorum_loss_is_reported(lab: Lab) -> None:
     cluster.leader = ""
     for node_id in ("m2", "m3"):
         lab.nodes[node_id].stop()
-    with pytest.raises(ModuleFailed, match=r"no leader found:.*no member can be removed any more.*docs/quorum-loss\.md"):
+    with pytest.raises(
+        ModuleFailed, match=r"no leader found:.*no member can be removed any more.*docs/quorum-loss\.md"
+    ):
         run(lab.params(cluster, node_ids=["m2", "m3"], state="absent", force=True, wait_timeout=1))
 
 
@@ -265,7 +280,9 @@ def test_an_empty_list_changes_nothing(lab: Lab, cluster: FakeCluster, check: bo
         ({"url": []}, "url names no address"),
     ],
 )
-def test_bad_input_is_refused_before_any_request(lab: Lab, cluster: FakeCluster, extra: dict[str, t.Any], text: str, check: bool) -> None:
+def test_bad_input_is_refused_before_any_request(
+    lab: Lab, cluster: FakeCluster, extra: dict[str, t.Any], text: str, check: bool
+) -> None:
     """This also applies in check mode."""
     with pytest.raises(ModuleFailed, match=text) as caught:
         run({**lab.params(cluster, node_ids=["n4"], state="absent"), **extra}, check)

@@ -55,8 +55,8 @@ def test_missing_libraries_on_the_controller_are_reported(build: Build, monkeypa
     """A first build contacts no server at this stage, so the check must be explicit."""
     monkeypatch.setattr(raft_preflight.preflight_checks, "LIBRARIES", ("requests", "no_such_library"))
     assert build.refused() == (
-        f"Python libraries are missing; run: pip install no_such_library, for {sys.executable}, which runs ansible-playbook; "
-        "nothing was changed"
+        f"Python libraries are missing; run: pip install no_such_library, for {sys.executable}, which runs "
+        "ansible-playbook; nothing was changed"
     )
 
 
@@ -79,7 +79,10 @@ def test_deferred_restarts_are_not_validated(build: Build) -> None:
 def test_the_cluster_state_is_returned_when_there_is_nothing_to_do(build: Build) -> None:
     """The playbook shows it without further requests."""
     result = build.run()
-    info = run_module(raft_info.main, {"url": result["asked"], "ca_cert": build.ca, "token_file": str(build.keys), "read_metrics": False})
+    info = run_module(
+        raft_info.main,
+        {"url": result["asked"], "ca_cert": build.ca, "token_file": str(build.keys), "read_metrics": False},
+    )
     assert result["settled"]
     for found in (result["info"], info):  # These depend on the moment of the call.
         del found["observed"]["time"]
@@ -148,7 +151,12 @@ def twice_the_same(build: Build) -> None:
 
 
 def encrypted(build: Build) -> None:
-    build.keep({"keys_base64": ["wcBMA37ovAoXAAA" + f"{n:05d}" + "A" * 400 for n in range(5)], "root_token": build.cluster.token})
+    build.keep(
+        {
+            "keys_base64": ["wcBMA37ovAoXAAA" + f"{n:05d}" + "A" * 400 for n in range(5)],
+            "root_token": build.cluster.token,
+        }
+    )
 
 
 def damaged(build: Build) -> None:
@@ -194,7 +202,9 @@ FAULTS: list[tuple[t.Callable[[Build], None], str]] = [
 
 
 @pytest.mark.parametrize(("fault", "text"), FAULTS, ids=lambda value: getattr(value, "__name__", None))
-def test_a_pending_change_that_cannot_be_finished_is_refused(build: Build, fault: t.Callable[[Build], None], text: str) -> None:
+def test_a_pending_change_that_cannot_be_finished_is_refused(
+    build: Build, fault: t.Callable[[Build], None], text: str
+) -> None:
     build.pending("n2", "n3")
     fault(build)
     sentence = build.refused()
@@ -222,7 +232,9 @@ def test_nothing_pending_needs_no_keys(build: Build, fault: t.Callable[[Build], 
 
 @pytest.mark.parametrize("fault", [no_file, too_few, failing_command])
 @pytest.mark.parametrize("how", ["sealed", "stopped", "new", "wiped"])
-def test_servers_that_must_be_unsealed_also_need_the_keys(build: Build, how: str, fault: t.Callable[[Build], None]) -> None:
+def test_servers_that_must_be_unsealed_also_need_the_keys(
+    build: Build, how: str, fault: t.Callable[[Build], None]
+) -> None:
     if how == "sealed":
         build.lab.nodes["n3"].sealed = True
     elif how == "stopped":
@@ -358,7 +370,9 @@ def test_a_new_cluster_is_recognised(lab: Lab, tmp_path: pathlib.Path) -> None:
     assert "n2 of the inventory group do not respond" in build.refused()
 
 
-def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(
+    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     for node_id in IDS:
         lab.node(node_id)
     build = Build(lab, FakeCluster(5, 3), tmp_path)
@@ -379,7 +393,9 @@ def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(lab: Lab, tmp_pat
     assert not (tmp_path / "new").exists()
 
 
-def test_no_ca_is_created_in_an_awx_container(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_ca_is_created_in_an_awx_container(
+    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The CA's key would disappear with the job, blocking all later builds. Here a command stores the unseal keys."""
     for node_id in IDS:
         lab.node(node_id)

@@ -31,7 +31,11 @@ def pki(build: Build, tmp_path: pathlib.Path) -> Build:
     for name in ("ca.pem", "ca.key"):
         (tmp_path / name).write_bytes((build.lab.tls / name).read_bytes())
         (tmp_path / name).chmod(0o600)
-    build.options = {"ca_cert": str(tmp_path / "ca.pem"), "ca_key": str(tmp_path / "ca.key"), "ca_common_name": "test CA"}
+    build.options = {
+        "ca_cert": str(tmp_path / "ca.pem"),
+        "ca_key": str(tmp_path / "ca.key"),
+        "ca_common_name": "test CA",
+    }
     for entry in build.hosts.values():
         entry.update(ca=(build.lab.tls / "ca.pem").read_text(), certificate=(build.lab.tls / "server.pem").read_text())
     return build
@@ -65,7 +69,9 @@ def test_a_bundle_with_the_old_ca_is_accepted(pki: Build, tmp_path: pathlib.Path
 
 @pytest.mark.parametrize("missing", [("ca.pem", "ca.key"), ("ca.key",), ("ca.pem",)])
 @pytest.mark.parametrize("evidence", ["files", "certificate", "listener", "state"])
-def test_no_ca_is_made_for_a_cluster_that_has_one(pki: Build, tmp_path: pathlib.Path, evidence: str, missing: tuple[str, ...]) -> None:
+def test_no_ca_is_made_for_a_cluster_that_has_one(
+    pki: Build, tmp_path: pathlib.Path, evidence: str, missing: tuple[str, ...]
+) -> None:
     for name in missing:
         (tmp_path / name).unlink()
     for entry in pki.hosts.values():
@@ -89,7 +95,9 @@ def test_another_ca_is_refused(pki: Build, tmp_path: pathlib.Path, evidence: str
     for node_id, entry in pki.hosts.items():
         alone = node_id == "n2"
         entry.update(ca=entry["ca"] if evidence == "files" and alone else "")
-        entry.update(certificate=entry["certificate"] if evidence == "certificate" and alone else "", present=alone, state=False)
+        entry.update(
+            certificate=entry["certificate"] if evidence == "certificate" and alone else "", present=alone, state=False
+        )
         if evidence != "listener" or not alone:
             pki.lab.nodes[node_id].stop()
     assert "n2 " in pki.refused()
@@ -112,7 +120,10 @@ def test_a_changed_ca_name_is_refused(pki: Build) -> None:
 
 @pytest.fixture
 def two_controllers(pki: Build, tmp_path: pathlib.Path) -> tuple[Build, pathlib.Path]:
-    """Provide a second controller's build. It has a copy of the first controller's directory, whose certificates the hosts use."""
+    """Provide a second controller's build.
+
+    It has a copy of the first controller's directory, whose certificates the hosts use.
+    """
     first, second = tmp_path / "first", tmp_path / "second"
     first.mkdir()
     for name in ("ca.pem", "ca.key"):
@@ -121,7 +132,12 @@ def two_controllers(pki: Build, tmp_path: pathlib.Path) -> tuple[Build, pathlib.
     made(pki, first, "2026-01-02")
     shutil.copytree(first, second)
     pki.options.update(ca_cert=str(second / "ca.pem"), ca_key=str(second / "ca.key"), certificate_dir=str(second))
-    pki.options["pki"] = {"path": str(second), "ca_common_name": "test CA", "servers": servers(pki), "renew_before_days": 0}
+    pki.options["pki"] = {
+        "path": str(second),
+        "ca_common_name": "test CA",
+        "servers": servers(pki),
+        "renew_before_days": 0,
+    }
     return pki, first
 
 
@@ -140,7 +156,10 @@ def made(build: Build, directory: pathlib.Path, day: str, new_key: bool = True) 
 
 
 def test_replaced_keys_are_not_reinstalled(two_controllers: tuple[Build, pathlib.Path]) -> None:
-    """After a leak, one administrator replaces all keys. A second administrator's build must not bring the leaked keys back."""
+    """After a leak, one administrator replaces all keys.
+
+    A second administrator's build must not bring the leaked keys back.
+    """
     build, first = two_controllers
     assert build.run()["certificates_due"] is False
     made(build, first, "2026-01-03")
@@ -167,8 +186,13 @@ def test_a_renewal_on_another_controller_does_not_block_one_here(two_controllers
     assert build.run()["certificates_due"] is True
 
 
-def test_a_ca_rotated_on_another_controller_is_not_reverted(two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path) -> None:
-    """During the rotation, the hosts trust both CAs and use certificates from the new one. They must not get the old ones back."""
+def test_a_ca_rotated_on_another_controller_is_not_reverted(
+    two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path
+) -> None:
+    """During the rotation, the hosts trust both CAs and use certificates from the new one.
+
+    They must not get the old ones back.
+    """
     build, first = two_controllers
     before = (first / "ca.pem").read_text()
     for name in ("ca.pem", "ca.key"):
@@ -180,7 +204,9 @@ def test_a_ca_rotated_on_another_controller_is_not_reverted(two_controllers: tup
     assert "newer" in build.refused()
 
 
-def test_externally_managed_certificates_are_validated(two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path) -> None:
+def test_externally_managed_certificates_are_validated(
+    two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path
+) -> None:
     build, first = two_controllers
     company = tmp_path / "company"
     shutil.copytree(first, company)
@@ -195,7 +221,9 @@ def test_externally_managed_certificates_are_validated(two_controllers: tuple[Bu
     assert f"{company}/n2.key: not on this controller" in build.refused()
 
 
-def test_a_restart_needs_the_certificates_and_not_the_key_of_the_ca(two_controllers: tuple[Build, pathlib.Path]) -> None:
+def test_a_restart_needs_the_certificates_and_not_the_key_of_the_ca(
+    two_controllers: tuple[Build, pathlib.Path],
+) -> None:
     """A restart issues no certificates, so the error must not advise creating a new CA."""
     build, _first = two_controllers
     build.options.update(ca_key="", pki=None)

@@ -71,8 +71,13 @@ def test_an_interrupted_download_keeps_the_old_file(lab: Lab, cluster: FakeClust
 
 
 @pytest.mark.parametrize("layout", ["openbao", "holdfast"])
-def test_the_snapshot_of_another_cluster_is_not_replaced(lab: Lab, cluster: FakeCluster, path: pathlib.Path, layout: str) -> None:
-    """A workflow over two clusters may use one file name. A snapshot of the same cluster can be replaced, even after a rekey."""
+def test_the_snapshot_of_another_cluster_is_not_replaced(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, layout: str
+) -> None:
+    """A workflow over two clusters may use one file name.
+
+    A snapshot of the same cluster can be replaced, even after a rekey.
+    """
 
     def state(origin: bytes, more: bytes) -> bytes:
         names = (*(name for name in NAMES[layout] if name != "core/cluster/local/info"), "core/keyring", "logical/x")
@@ -99,7 +104,9 @@ def test_nothing_is_saved_in_an_awx_container(
     """The snapshot would disappear with the job, although the job succeeded."""
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     wish = lab.params(cluster, path=str(path))
-    with pytest.raises(ModuleFailed, match=r"a\.snap would be written inside an execution environment.*holdfast_allow_ephemeral"):
+    with pytest.raises(
+        ModuleFailed, match=r"a\.snap would be written inside an execution environment.*holdfast_allow_ephemeral"
+    ):
         run(wish, check=check)
     assert not path.exists()
     assert run({**wish, "allow_ephemeral": True})["changed"]
@@ -197,9 +204,13 @@ def backups(path: pathlib.Path) -> list[pathlib.Path]:
     return sorted(path.parent.glob("before-restore-*.snap"))
 
 
-def test_another_clusters_snapshot_needs_force_and_shares(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
+def test_another_clusters_snapshot_needs_force_and_shares(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path
+) -> None:
     before = cluster.state
-    with pytest.raises(ModuleFailed, match=r"Give the snapshot's keys with shares_file .* With the module, also set force"):
+    with pytest.raises(
+        ModuleFailed, match=r"Give the snapshot's keys with shares_file .* With the module, also set force"
+    ):
         run(lab.params(cluster, path=str(path), state="restored"))
     with pytest.raises(ModuleFailed, match="Give the unseal keys of the cluster that the snapshot came from"):
         run(lab.params(cluster, path=str(path), state="restored", force=True))
@@ -249,7 +260,11 @@ def reporting(monkeypatch: pytest.MonkeyPatch, change: t.Callable[[Node], Node])
     def finish_as_vault(job: transfer.Restore, leader: transfer.Client) -> list[Node]:
         job.holdfast, job.before = False, [dataclasses.replace(node, product=VAULT.name) for node in job.before]
         monkeypatch.setattr(transfer, "try_node", lambda client: change(read(client)))
-        monkeypatch.setattr(transfer, "read_nodes", lambda urls, settings: [change(read(transfer.Client(url, settings))) for url in urls])
+        monkeypatch.setattr(
+            transfer,
+            "read_nodes",
+            lambda urls, settings: [change(read(transfer.Client(url, settings))) for url in urls],
+        )
         return finish(job, leader)
 
     monkeypatch.setattr(transfer.Restore, "finish", finish_as_vault)
@@ -258,7 +273,9 @@ def reporting(monkeypatch: pytest.MonkeyPatch, change: t.Callable[[Node], Node])
 @pytest.mark.parametrize(
     ("has_snapshot", "key", "advice"), [(True, "restart", "restart the server"), (False, "rejoin", "let it join again")]
 )
-def test_a_follower_that_the_restore_has_not_reached_is_named(lab, cluster, foreign, path, monkeypatch, has_snapshot, key, advice):
+def test_a_follower_that_the_restore_has_not_reached_is_named(
+    lab, cluster, foreign, path, monkeypatch, has_snapshot, key, advice
+):
     slow, own = lab.nodes["n2"].url, cluster.cluster_id
 
     def change(node: Node) -> Node:
@@ -274,7 +291,9 @@ def test_a_follower_that_the_restore_has_not_reached_is_named(lab, cluster, fore
 
 
 @pytest.mark.parametrize("is_restored", [True, False])
-def test_a_timeout_with_auto_unseal_says_whose_recovery_keys_are_valid(lab, cluster, foreign, path, monkeypatch, is_restored):
+def test_a_timeout_with_auto_unseal_says_whose_recovery_keys_are_valid(
+    lab, cluster, foreign, path, monkeypatch, is_restored
+):
     slow, cluster_id = lab.nodes["n2"].url, foreign.cluster_id if is_restored else cluster.cluster_id
     reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == slow, cluster_id=cluster_id))
     finish = transfer.Restore.finish
@@ -294,7 +313,9 @@ def test_a_vault_that_hangs_after_the_upload_is_named(lab, cluster, foreign, pat
     if not of_another_cluster:
         run(lab.params(cluster, path=str(path), force=True))
     index = cluster.index
-    reporting(monkeypatch, lambda node: node if cluster.index == index else Node(node.url, error="no response", silent=True))
+    reporting(
+        monkeypatch, lambda node: node if cluster.index == index else Node(node.url, error="no response", silent=True)
+    )
     monkeypatch.setattr(transfer.stalls, "SILENCE_S", 0.1)
     shares = foreign.shares if of_another_cluster else []
     with pytest.raises(ModuleFailed, match="Vault is in a deadlock") as caught:
@@ -305,13 +326,22 @@ def test_a_vault_that_hangs_after_the_upload_is_named(lab, cluster, foreign, pat
 def test_a_vault_that_has_removed_itself_is_named(lab, cluster, path, monkeypatch):
     run(lab.params(cluster, path=str(path)))
     standby = lab.nodes["n2"].url
-    reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=True, removed=True) if node.url == standby else node)
-    with pytest.raises(ModuleFailed, match=f"^Vault has marked {standby} as removed.*the state before the restore is in"):
+    reporting(
+        monkeypatch, lambda node: dataclasses.replace(node, sealed=True, removed=True) if node.url == standby else node
+    )
+    with pytest.raises(
+        ModuleFailed, match=f"^Vault has marked {standby} as removed.*the state before the restore is in"
+    ):
         run(lab.params(cluster, path=str(path), state="restored"))
 
 
-def test_a_restore_that_starts_late_is_waited_for(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
-    """The leader still serves requests just after it has accepted the snapshot. That does not mean that it stays unsealed."""
+def test_a_restore_that_starts_late_is_waited_for(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path
+) -> None:
+    """The leader still serves requests just after it has accepted the snapshot.
+
+    That does not mean that it stays unsealed.
+    """
     cluster.restore_delay = 0.7
     run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares))
     assert cluster.state == foreign.state
@@ -333,7 +363,14 @@ def test_a_restore_that_starts_late_is_waited_for(lab: Lab, cluster: FakeCluster
 )
 @pytest.mark.parametrize("force", [True, False], ids=["force", "normal"])
 def test_shares_are_tried_before_anything_is_sent(
-    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, given: t.Any, text: str, force: bool, check: bool
+    lab: Lab,
+    cluster: FakeCluster,
+    foreign: FakeCluster,
+    path: pathlib.Path,
+    given: t.Any,
+    text: str,
+    force: bool,
+    check: bool,
 ) -> None:
     shares = given(cluster.shares, foreign.shares)
     wish = lab.params(cluster, path=str(path), state="restored", force=force, shares=shares)
@@ -357,14 +394,18 @@ def test_a_single_unseal_key_works(lab: Lab, cluster: FakeCluster, path: pathlib
     assert run({**wish, "shares": other.shares})["foreign"]
 
 
-def test_different_key_counts_are_reported_before_anything_is_sent(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+def test_different_key_counts_are_reported_before_anything_is_sent(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path
+) -> None:
     path.write_bytes(archive(Seal.make(3, 2).state(), "another"))
     with pytest.raises(ModuleFailed, match="was saved from a cluster with other unseal keys"):
         run(lab.params(cluster, path=str(path), state="restored"), check=True)
     assert sent(cluster) == []
 
 
-def test_leave_sealed_restores_without_unsealing(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
+def test_leave_sealed_restores_without_unsealing(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path
+) -> None:
     result = run(lab.params(cluster, path=str(path), state="restored", force=True, leave_sealed=True))
     assert result["foreign"]
     assert cluster.state == foreign.state
@@ -382,11 +423,15 @@ def test_the_state_before_a_restore_is_kept(lab: Lab, cluster: FakeCluster, path
     assert run(lab.params(cluster, path=str(path), state="restored", backup=False))["backup_file"] == ""
 
 
-def test_a_failed_backup_prevents_the_restore(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
+def test_a_failed_backup_prevents_the_restore(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path
+) -> None:
     lab.nodes["n1"].cut_download = True
     before = cluster.state
     wish = lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares)
-    with pytest.raises(ModuleFailed, match=r"could not be saved before the restore.*nothing was restored.*holdfast_backup=false"):
+    with pytest.raises(
+        ModuleFailed, match=r"could not be saved before the restore.*nothing was restored.*holdfast_backup=false"
+    ):
         run(wish)
     with pytest.raises(ModuleFailed, match="no file can be created in /absent"):
         run({**wish, "backup_dir": "/absent"}, check=True)
@@ -417,7 +462,9 @@ def test_openbao_asks_for_the_old_number_of_shares_until_it_is_restarted(
     node = lab.nodes["n1"]
     status = node.seal_status
     monkeypatch.setattr(node, "seal_status", lambda: {**status(), "t": 3, "n": 5})
-    with pytest.raises(ModuleFailed, match=r"go on asking for 3 of 5 shares, and the snapshot needs 2 of 3\. Restart every server"):
+    with pytest.raises(
+        ModuleFailed, match=r"go on asking for 3 of 5 shares, and the snapshot needs 2 of 3\. Restart every server"
+    ):
         run(lab.params(cluster, path=str(path), state="restored", force=True, shares=other.shares, wait_timeout=600))
     assert ("PUT", "sys/unseal") not in node.requests
 
@@ -461,7 +508,11 @@ def test_a_snapshot_is_restored_only_into_a_compatible_product(
     if limited:  # a token that may not read snapshot-status
         node = lab.nodes["n1"]
         answer = node.answer
-        monkeypatch.setattr(node, "answer", lambda m, p, t, r: (403, ["denied"]) if p.endswith("snapshot-status") else answer(m, p, t, r))
+        monkeypatch.setattr(
+            node,
+            "answer",
+            lambda m, p, t, r: (403, ["denied"]) if p.endswith("snapshot-status") else answer(m, p, t, r),
+        )
     other = lab.cluster("m1")
     other.state = other.seal.state(layout)
     path.write_bytes(archive(other.state, other.key_id))
@@ -498,7 +549,9 @@ def test_auto_unseal_needs_no_shares(lab: Lab, cluster: FakeCluster, path: pathl
         (Seal.make(5, 3).state()[:-1], "state.bin cannot be read"),
     ],
 )
-def test_a_snapshot_that_cannot_be_unsealed_is_refused(lab: Lab, cluster: FakeCluster, path: pathlib.Path, state: bytes, text: str) -> None:
+def test_a_snapshot_that_cannot_be_unsealed_is_refused(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, state: bytes, text: str
+) -> None:
     path.write_bytes(archive(state, cluster.key_id))
     with pytest.raises(ModuleFailed, match=text):
         run(lab.params(cluster, path=str(path), state="restored"))
@@ -517,7 +570,10 @@ def test_force_is_not_used_where_it_is_not_needed(lab: Lab, cluster: FakeCluster
 def test_a_restore_completes_despite_concurrent_writes(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, leader: str
 ) -> None:
-    """With concurrent writes, no server ever matches the leader's latest index. A leader change must not matter either."""
+    """With concurrent writes, no server ever matches the leader's latest index.
+
+    A leader change must not matter either.
+    """
     run(lab.params(cluster, path=str(path)))
     cluster.leader = leader
     asked: list[str] = []
@@ -548,7 +604,9 @@ def test_restoring_a_snapshot_from_before_a_rekey_warns_about_the_keys(
     assert result["foreign"]
     assert cluster.state == before
     assert not any(node.sealed for node in lab.nodes.values())
-    assert [text for text in warnings if "the unseal keys of the snapshot are the valid ones from now on" in text] == warnings
+    assert [
+        text for text in warnings if "the unseal keys of the snapshot are the valid ones from now on" in text
+    ] == warnings
 
 
 def test_a_server_that_stays_sealed_is_reported(
@@ -571,7 +629,9 @@ def test_an_upload_timeout_names_the_server_setting(
 ) -> None:
     """OpenBao and Vault end a request after 30 seconds."""
     run(lab.params(cluster, path=str(path)))
-    monkeypatch.setattr(lab.nodes["n1"], "_snapshot", lambda update, force, raw: (500, ["read tcp 127.0.0.1:8200: i/o timeout"]))
+    monkeypatch.setattr(
+        lab.nodes["n1"], "_snapshot", lambda update, force, raw: (500, ["read tcp 127.0.0.1:8200: i/o timeout"])
+    )
     with pytest.raises(ModuleFailed, match=r"i/o timeout.*http_read_timeout"):
         run(lab.params(cluster, path=str(path), state="restored", backup=False))
 
@@ -642,7 +702,8 @@ def test_a_token_is_renewed_when_it_is_used(lab: Lab, cluster: FakeCluster, path
         cluster.about_token = {"renewable": True, "period": 3600, "creation_ttl": 100, "ttl": left}
         run(wish)
         assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == renewed
-    cluster.about_token = {"renewable": True, "creation_ttl": 100, "ttl": 40}  # Renewal cannot prevent this token from expiring.
+    # Renewal cannot prevent this token from expiring.
+    cluster.about_token = {"renewable": True, "creation_ttl": 100, "ttl": 40}
     run(wish)
     assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == 1
 

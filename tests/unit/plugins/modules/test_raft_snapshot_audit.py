@@ -18,7 +18,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import aud
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import combine
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive, record
-from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_raft_snapshot_compatibility import restore, untouched
+from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_raft_snapshot_compatibility import (
+    restore,
+    untouched,
+)
 
 FILE = {"type": "file", "options": {"file_path": "/log/a"}}
 KEPT = {**FILE, "declare": False}
@@ -52,7 +55,9 @@ def test_a_conflict_is_refused_before_the_upload(lab, tmp_path, check):
     assert restore(lab, cluster, path, check, audit_devices=[KEPT], cluster_shares_file=str(keys))["changed"]
 
 
-@pytest.mark.parametrize(("has_keys", "entries", "named"), [(False, [], True), (True, [FROM_API], True), (True, [], False)])
+@pytest.mark.parametrize(
+    ("has_keys", "entries", "named"), [(False, [], True), (True, [FROM_API], True), (True, [], False)]
+)
 def test_a_timeout_names_the_likely_cause(lab, tmp_path, monkeypatch, has_keys, entries, named):
     def time_out(*_arguments):
         raise TimedOut("no leader serves requests yet")
@@ -60,7 +65,9 @@ def test_a_timeout_names_the_likely_cause(lab, tmp_path, monkeypatch, has_keys, 
     cluster, path = lab.cluster("n1"), tmp_path / "a.snap"
     path.write_bytes(archive(state(cluster.seal, *entries), cluster.key_id))
     monkeypatch.setattr(transfer.Restore, "finish", time_out)
-    with pytest.raises(ModuleFailed, match="no leader serves requests yet; the state before the restore is in") as failed:
+    with pytest.raises(
+        ModuleFailed, match="no leader serves requests yet; the state before the restore is in"
+    ) as failed:
         restore(lab, cluster, path, False, **({"shares": cluster.shares} if has_keys else {}))
     assert ("an audit device is the likely cause" in failed.value.result["msg"]) is named
 

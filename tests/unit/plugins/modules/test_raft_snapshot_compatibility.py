@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that refuse harmful restores: snapshots that the servers could not unseal, or that would take over a live cluster."""
+"""Tests that refuse harmful restores: snapshots that the servers could not unseal, or that would take over a live
+cluster.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,9 @@ def restore(lab: Lab, cluster: FakeCluster, path: pathlib.Path, check: bool, **o
 
 
 def untouched(cluster: FakeCluster, path: pathlib.Path) -> bool:
-    return not [call for call in cluster.calls if call.startswith("snapshot")] and not list(path.parent.glob("before-restore-*"))
+    return not [call for call in cluster.calls if call.startswith("snapshot")] and not list(
+        path.parent.glob("before-restore-*")
+    )
 
 
 @BOTH
@@ -36,7 +40,11 @@ def untouched(cluster: FakeCluster, path: pathlib.Path) -> bool:
     ("theirs", "ours", "text"),
     [
         ("shamir", "static", "with unseal keys, and .* has the seal static.*Nothing was sent.*no seal stanza"),
-        ("static", "shamir", "with the seal static, and .* has unseal keys.*Nothing was sent.*the seal stanza of that cluster"),
+        (
+            "static",
+            "shamir",
+            "with the seal static, and .* has unseal keys.*Nothing was sent.*the seal stanza of that cluster",
+        ),
         ("awskms", "transit", "with the seal awskms, and .* has the seal transit"),
     ],
 )
@@ -47,7 +55,12 @@ def test_a_snapshot_with_another_seal_type_is_refused(
     cluster, other, path = lab.cluster("n1"), lab.cluster("m1"), tmp_path / "a.snap"
     lab.nodes["n1"].seal_type = ours
     path.write_bytes(archive(other.seal.state(kind=theirs), other.key_id))
-    for options in ({}, {"force": True}, {"force": True, "shares": other.shares}, {"force": True, "leave_sealed": True, "take_over": True}):
+    for options in (
+        {},
+        {"force": True},
+        {"force": True, "shares": other.shares},
+        {"force": True, "leave_sealed": True, "take_over": True},
+    ):
         with pytest.raises(ModuleFailed, match=text):
             restore(lab, cluster, path, check, **options)
     assert untouched(cluster, path)
@@ -66,7 +79,9 @@ def test_a_snapshot_with_another_key_of_the_same_seal_type_is_refused(lab: Lab, 
 @BOTH
 @pytest.mark.parametrize("kind", ["shamir", "transit"])
 @pytest.mark.parametrize("readable", [True, False])
-def test_another_clusters_snapshot_needs_take_over(lab: Lab, tmp_path: pathlib.Path, kind: str, readable: bool, check: bool) -> None:
+def test_another_clusters_snapshot_needs_take_over(
+    lab: Lab, tmp_path: pathlib.Path, kind: str, readable: bool, check: bool
+) -> None:
     """The copy would revoke the original's leases, dropping users and changing passwords in real databases."""
     cluster, other, path = lab.cluster("n1"), lab.cluster("m1"), tmp_path / "a.snap"
     lab.nodes["n1"].seal_type = kind

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the leader lock in another cluster's snapshot. tests/live/test_running_original.py shows what Vault does with it."""
+"""Tests of the leader lock in another cluster's snapshot.
+
+tests/live/test_running_original.py shows what Vault does with it.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,14 @@ def foreign_restore(lab, path, layout, lock=LOCK):
     cluster.vault = layout == "vault"
     state = other.seal.state(layout) + lock
     path.write_bytes(archive(state, other.key_id))
-    options = {"path": str(path), "state": "restored", "force": True, "take_over": True, "shares": other.shares, "backup": False}
+    options = {
+        "path": str(path),
+        "state": "restored",
+        "force": True,
+        "take_over": True,
+        "shares": other.shares,
+        "backup": False,
+    }
     return cluster, state, lab.params(cluster, **options, wait_timeout=15)
 
 

@@ -71,7 +71,9 @@ def test_keys_are_read_from_a_file_or_a_command(lab: Lab, cluster: FakeCluster, 
         ("{}", "contains no unseal keys"),
     ],
 )
-def test_a_damaged_key_file_is_reported(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str, text: str) -> None:
+def test_a_damaged_key_file_is_reported(
+    lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str, text: str
+) -> None:
     path = tmp_path / "init.json"
     path.write_text(content)
     with pytest.raises(ModuleFailed, match=text):
@@ -81,13 +83,18 @@ def test_a_damaged_key_file_is_reported(lab: Lab, cluster: FakeCluster, tmp_path
 def printed(cluster: FakeCluster) -> str:
     """Return the keys in the human-readable format of `operator init`."""
     keys = "".join(f"Unseal Key {number}: {share}\n" for number, share in enumerate(cluster.shares, 1))
-    about = "Vault initialized with 5 key shares and a key threshold of 3. Please securely\ndistribute the key shares printed above."
+    about = (
+        "Vault initialized with 5 key shares and a key threshold of 3. Please securely\n"
+        "distribute the key shares printed above."
+    )
     return f"{keys}\nInitial Root Token: {cluster.token}\n\n{about}\n"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("form", ["printed", "lines", "json"])
-def test_key_files_in_common_formats_are_accepted(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, form: str, encoding: str) -> None:
+def test_key_files_in_common_formats_are_accepted(
+    lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, form: str, encoding: str
+) -> None:
     """Ordinary words must not be treated as keys and masked. Some editors and shells add a byte order mark."""
     text = {
         "printed": printed(cluster),
@@ -99,8 +106,12 @@ def test_key_files_in_common_formats_are_accepted(lab: Lab, cluster: FakeCluster
     assert not lab.nodes["n2"].sealed
 
 
-@pytest.mark.parametrize("content", ["the shares are 1 in the safe", "cXE=\ncXE=\ncXE=\n", '{"keys": ["%s"]}' % ("ab" * 300)])
-def test_text_that_is_not_a_key_is_neither_masked_nor_sent(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str) -> None:
+@pytest.mark.parametrize(
+    "content", ["the shares are 1 in the safe", "cXE=\ncXE=\ncXE=\n", '{"keys": ["%s"]}' % ("ab" * 300)]
+)
+def test_text_that_is_not_a_key_is_neither_masked_nor_sent(
+    lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str
+) -> None:
     path = tmp_path / "notes 1 in the safe"
     path.write_text(content)
     with pytest.raises(ModuleFailed, match="notes 1 in the safe gives unseal keys that are encrypted or damaged"):
@@ -151,7 +162,9 @@ def test_wrong_keys_are_reported_without_being_shown(lab: Lab, cluster: FakeClus
     assert lab.nodes["n2"].sealed
 
 
-def test_shares_are_not_blamed_for_other_faults(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_shares_are_not_blamed_for_other_faults(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """An example is a joining server whose cluster port is in use."""
     monkeypatch.setattr(lab.nodes["n2"], "unseal", lambda body: (500, ["failed to join: address already in use"]))
     with pytest.raises(ModuleFailed, match="could not be unsealed: failed to join: address already in use") as caught:
@@ -176,7 +189,9 @@ def test_an_unreachable_server_is_an_error(lab: Lab, cluster: FakeCluster) -> No
         run({**params(lab, shares=cluster.shares), "url": ["https://127.0.0.1:1"], "wait_timeout": 1})
 
 
-def test_a_server_that_listens_later_is_waited_for(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_server_that_listens_later_is_waited_for(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     readings: list[str] = []
 
     def late(client: Client) -> Node:
@@ -189,7 +204,9 @@ def test_a_server_that_listens_later_is_waited_for(lab: Lab, cluster: FakeCluste
     assert readings.count(lab.nodes["n2"].url) == 4, "twice in vain, then before and after the shares"
 
 
-def test_a_hung_server_does_not_block_the_others(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hung_server_does_not_block_the_others(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """It accepts the connection but responds only after all others are unsealed."""
     hung, found = lab.nodes["n2"], []
 
@@ -206,7 +223,11 @@ def test_a_hung_server_does_not_block_the_others(lab: Lab, cluster: FakeCluster,
 def test_no_request_outlives_the_deadline(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise each request could take the full connection timeout."""
     allowed: list[float] = []
-    monkeypatch.setattr(raft_unseal, "try_node", lambda client: allowed.append(client.settings.timeout) or Node(client.url, error="silent"))
+    monkeypatch.setattr(
+        raft_unseal,
+        "try_node",
+        lambda client: allowed.append(client.settings.timeout) or Node(client.url, error="silent"),
+    )
     with pytest.raises(ModuleFailed, match="last state: silent; silent; silent"):
         run(params(lab, shares=cluster.shares, timeout=3600, wait_timeout=1))
     assert max(allowed) <= MIN_REQUEST_TIMEOUT_S
@@ -234,12 +255,18 @@ def test_an_unreachable_server_does_not_block_the_others(lab: Lab, cluster: Fake
     wish = params(lab, shares=cluster.shares, wait_timeout=1)
     with pytest.raises(ModuleFailed, match=r"no connection to https://127\.0\.0\.1:1") as caught:
         run({**wish, "url": ["https://127.0.0.1:1", *wish["url"]]})
-    assert (caught.value.result["changed"], caught.value.result["unsealed"]) == (True, [lab.nodes["n2"].url, lab.nodes["n3"].url])
+    assert (caught.value.result["changed"], caught.value.result["unsealed"]) == (
+        True,
+        [lab.nodes["n2"].url, lab.nodes["n3"].url],
+    )
     assert not any(node.sealed for node in lab.nodes.values())
 
 
 def test_auto_unseal_servers_need_no_keys(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
-    """The module only waits for servers with auto-unseal. For a server with a Shamir seal, it reports the missing keys."""
+    """The module only waits for servers with auto-unseal.
+
+    For a server with a Shamir seal, it reports the missing keys.
+    """
     path = tmp_path / "init.json"
     path.write_text(json.dumps({"keys": [], "keys_base64": [], "recovery_keys_base64": ["YQ=="], "root_token": "s.x"}))
     with pytest.raises(ModuleFailed, match="needs 3 different unseal keys, 0 were given"):
@@ -259,11 +286,13 @@ def test_a_sealed_auto_unseal_server_is_reported_as_needing_a_restart(
     monkeypatch.setattr(raft_unseal, "AUTO_UNSEAL_TIMEOUT_S", 0.2)
     lab.nodes["n2"].seal_type = "transit"
     with pytest.raises(
-        ModuleFailed, match=f"^{lab.nodes['n2'].url} is sealed and .* unseals only when it is restarted; completed .*: unsealed "
+        ModuleFailed,
+        match=f"^{lab.nodes['n2'].url} is sealed and .* unseals only when it is restarted; completed .*: unsealed ",
     ) as caught:
         run(params(lab, shares=cluster.shares, wait_timeout=3600))
     assert caught.value.result["unsealed"] == [lab.nodes["n3"].url]
-    with pytest.raises(ModuleFailed, match=r"unseals only when it is restarted$"):  # Check mode must not predict an unseal.
+    # Check mode must not predict an unseal.
+    with pytest.raises(ModuleFailed, match=r"unseals only when it is restarted$"):
         run(params(lab, shares=cluster.shares), check=True)
     said: list[str] = []
     monkeypatch.setattr(raft_unseal._module, "warn", lambda _module, text: said.append(text))

@@ -110,7 +110,9 @@ def test_a_lost_leader_is_replaced_by_the_new_one(lab: Lab, cluster: FakeCluster
     assert reader.leader(confirm=False).url == lab.nodes["n2"].url
 
 
-def test_a_leader_change_during_discovery_is_detected(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_leader_change_during_discovery_is_detected(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """n1 reports itself as leader, but n2 takes over before the membership is read. n1 must not be cached."""
     n1 = lab.nodes["n1"]
     said = n1.leader
@@ -145,7 +147,9 @@ def test_the_leader_is_looked_up_each_time_if_the_token_cannot_read_addresses(
     assert cluster.calls == ["remove-peer n4", "step-down", "remove-peer n1"]
 
 
-def test_a_leader_change_between_two_steps_is_followed(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_leader_change_between_two_steps_is_followed(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The step-down request goes to the current leader, not to the leader in the previous view."""
     cluster.members["n4"] = Member(lab.nodes["n4"].address, voter=True)
     original = cluster.reading

@@ -32,7 +32,8 @@ def test_playbooks_that_install_nothing_accept_unmanaged_servers(build: Build) -
 
 
 @pytest.mark.parametrize(
-    ("reply", "who"), [((404, ["no such page"]), "a program that is no secret store"), ((200, {"ok": True}), "a program")]
+    ("reply", "who"),
+    [((404, ["no such page"]), "a program that is no secret store"), ((200, {"ok": True}), "a program")],
 )
 def test_other_programs_are_left_alone(build: Build, monkeypatch: pytest.MonkeyPatch, reply: t.Any, who: str) -> None:
     monkeypatch.setattr(build.lab.nodes["n3"], "answer", lambda *request: reply)
@@ -81,7 +82,9 @@ def test_mixing_products_in_a_cluster_is_refused(build: Build) -> None:
     assert "servers of OpenBao and holdfast, which cannot form one cluster" in build.refused()
 
 
-@pytest.mark.parametrize(("wanted", "fine"), [("OpenBao 2.0.0", True), ("OpenBao 2.1.0", True), ("OpenBao 1.9.9", False)])
+@pytest.mark.parametrize(
+    ("wanted", "fine"), [("OpenBao 2.0.0", True), ("OpenBao 2.1.0", True), ("OpenBao 1.9.9", False)]
+)
 def test_no_server_gets_an_older_version_than_the_one_that_leads(build: Build, wanted: str, fine: bool) -> None:
     for node in build.lab.nodes.values():
         node.holdfast = False

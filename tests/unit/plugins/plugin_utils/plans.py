@@ -33,7 +33,9 @@ JUDGED: ModuleResult = {
 }
 
 
-def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[str, str] | None = None, **given: t.Any) -> Plan:
+def plan(
+    playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[str, str] | None = None, **given: t.Any
+) -> Plan:
     """Return a plan for three servers in the group holdfast.
 
     `hosts` gives other host variables, and `groups` other groups. All remaining arguments act as extra variables (-e).
@@ -58,10 +60,22 @@ def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[st
 def members(*names: str) -> ModuleResult:
     """Return a raft_info result for a cluster with these members."""
     rows = [
-        {"node_id": name, "address": f"{name}:8201", "api_address": f"https://{name}:8200", "voter": True, "healthy": True}
+        {
+            "node_id": name,
+            "address": f"{name}:8201",
+            "api_address": f"https://{name}:8200",
+            "voter": True,
+            "healthy": True,
+        }
         for name in names
     ]
-    return {"members": rows, "nodes": [], "membership_error": "" if names else "nobody leads", "leader": URLS[0], "sealed": []}
+    return {
+        "members": rows,
+        "nodes": [],
+        "membership_error": "" if names else "nobody leads",
+        "leader": URLS[0],
+        "sealed": [],
+    }
 
 
 class Servers:

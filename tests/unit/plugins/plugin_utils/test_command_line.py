@@ -13,7 +13,11 @@ INSTALLED = "/usr/share/ansible_collections/holdfast/raft/playbooks"
     [
         ({"MAKELEVEL": "1", "HOLDFAST_LOCAL_MAKE": "1"}, "unseal", "make cluster"),
         ({"MAKELEVEL": "1", "HOLDFAST_LOCAL_MAKE": "1"}, "status", "make status"),
-        ({"MAKELEVEL": "1", "HOLDFAST_LOCAL_MAKE": "1"}, "shrink -e a=b", "ansible-playbook -i hosts.yml holdfast.raft.shrink -e a=b"),
+        (
+            {"MAKELEVEL": "1", "HOLDFAST_LOCAL_MAKE": "1"},
+            "shrink -e a=b",
+            "ansible-playbook -i hosts.yml holdfast.raft.shrink -e a=b",
+        ),
         ({"MAKELEVEL": "1"}, "unseal", "ansible-playbook -i hosts.yml holdfast.raft.unseal"),
         ({}, "unseal", "ansible-playbook -i hosts.yml holdfast.raft.unseal"),
     ],

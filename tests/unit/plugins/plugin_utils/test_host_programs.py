@@ -16,12 +16,17 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import 
 @pytest.mark.parametrize("modules", [("_drill.host", "_drill.inside"), ("_backup.job",)])
 def test_a_packed_program_does_not_import_ansible(modules: tuple[str, ...]) -> None:
     with zipfile.ZipFile(io.BytesIO(pack(*modules))) as program:
-        assert not [name for name in program.namelist() if re.search(rb"(?m)^(from|import) ansible\b", program.read(name))]
+        assert not [
+            name for name in program.namelist() if re.search(rb"(?m)^(from|import) ansible\b", program.read(name))
+        ]
 
 
 def test_code_for_hosts_avoids_the_newer_features_that_vermin_overlooks() -> None:
-    newer = re.compile(r"\.(removeprefix|removesuffix|is_relative_to|with_stem|hardlink_to|bit_count)\(|extra_groups|cancel_futures")
-    sources = [path for path in SOURCES.rglob("*.py") if path.parent.name not in ("_config", "_export")]  # These run on the controller.
+    newer = re.compile(
+        r"\.(removeprefix|removesuffix|is_relative_to|with_stem|hardlink_to|bit_count)\(|extra_groups|cancel_futures"
+    )
+    # These run on the controller.
+    sources = [path for path in SOURCES.rglob("*.py") if path.parent.name not in ("_config", "_export")]
     assert sources
     assert [path.name for path in sources if newer.search(path.read_text(encoding="utf-8"))] == []
 

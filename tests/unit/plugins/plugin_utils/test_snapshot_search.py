@@ -53,7 +53,9 @@ def test_invalid_items(items, to, message):
         Wanted.parse(items, to)
 
 
-@pytest.mark.parametrize("text", ["1970-01-02", "1970-01-02T00:00Z", "1970-01-02 01:00:00+01:00", "1970-01-02 00:00:00 UTC"])
+@pytest.mark.parametrize(
+    "text", ["1970-01-02", "1970-01-02T00:00Z", "1970-01-02 01:00:00+01:00", "1970-01-02 00:00:00 UTC"]
+)
 def test_times(text):
     assert parse_time(text) == 86400
 
@@ -70,7 +72,9 @@ def test_a_fraction_of_an_hour_is_refused(text):
 
 
 def test_a_time_selects_among_the_running_clusters_snapshots():
-    names = [SnapshotName(time, "c", identity * 8).file for time, identity in ((10, "a"), (20, "a"), (25, "b"), (30, "a"))]
+    names = [
+        SnapshotName(time, "c", identity * 8).file for time, identity in ((10, "a"), (20, "a"), (25, "b"), (30, "a"))
+    ]
     files = {name + ending: 1 for name in names for ending in ("", ".sha256")}
     found = Selection.of(files, "there", "c", "", "a" * 8, 99, before=30)
     assert (found.name.file, found.older) == (names[1], names[:1])
@@ -94,7 +98,14 @@ def searched(stored):
 
 @pytest.mark.parametrize(
     ("stored", "index", "warnings"),
-    [("has has", 0, 0), ("lacks lacks has", 2, 0), ("damaged has", 1, 1), ("empty has", 1, 0), ("empty empty", 0, 0), ("empty keys", 0, 1)],
+    [
+        ("has has", 0, 0),
+        ("lacks lacks has", 2, 0),
+        ("damaged has", 1, 1),
+        ("empty has", 1, 0),
+        ("empty empty", 0, 0),
+        ("empty keys", 0, 1),
+    ],
 )
 def test_the_newest_snapshot_with_the_item_is_chosen(stored, index, warnings):
     assert searched(stored) == (index, warnings)

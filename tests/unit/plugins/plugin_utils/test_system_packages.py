@@ -23,12 +23,16 @@ esac
 @pytest.fixture
 def action(tmp_path):
     def execute(command):
-        done = subprocess.run(["/bin/sh", "-c", command], env={"PATH": str(tmp_path)}, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            ["/bin/sh", "-c", command], env={"PATH": str(tmp_path)}, capture_output=True, text=True, check=False
+        )
         return {"rc": done.returncode, "stdout": done.stdout, "stderr": done.stderr}
 
     (tmp_path / "dnf").write_text(DNF)
     (tmp_path / "dnf").chmod(0o755)
-    return types.SimpleNamespace(_low_level_execute_command=execute, _compute_environment_string=lambda: "https_proxy=proxy")
+    return types.SimpleNamespace(
+        _low_level_execute_command=execute, _compute_environment_string=lambda: "https_proxy=proxy"
+    )
 
 
 def test_dnf_installs_with_the_environment_of_the_task(action, tmp_path):
@@ -37,7 +41,10 @@ def test_dnf_installs_with_the_environment_of_the_task(action, tmp_path):
 
 
 def test_a_missing_rclone_names_epel(action):
-    assert (_packages.package_offered(action, "python3.12"), _packages.package_offered(action, "rclone")) == (True, False)
+    assert (_packages.package_offered(action, "python3.12"), _packages.package_offered(action, "rclone")) == (
+        True,
+        False,
+    )
     with pytest.raises(Refused, match=r"Nothing was changed.*EPEL.*own binary"):
         _packages.check_offered(action, "rclone")
     with pytest.raises(Refused, match=r"Unable to find a match: rclone.*EPEL"):
@@ -46,7 +53,9 @@ def test_a_missing_rclone_names_epel(action):
 
 def test_other_systems_use_the_module_package(action, tmp_path, monkeypatch):
     (tmp_path / "dnf").unlink()
-    monkeypatch.setattr(_packages, "_install_with_module", lambda _action, _variables, name: (1, f"zypper lacks {name}"))
+    monkeypatch.setattr(
+        _packages, "_install_with_module", lambda _action, _variables, name: (1, f"zypper lacks {name}")
+    )
     _packages.check_offered(action, "rclone")
     with pytest.raises(Refused, match="zypper lacks rclone"):
         _packages.install_package(action, {}, "rclone")

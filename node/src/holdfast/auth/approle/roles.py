@@ -76,7 +76,10 @@ PARTS = {
 
 
 def new(data: Mapping[str, Any]) -> Record:
-    """Return the record of a new role with default settings. Only the immutable `local_secret_ids` is read from `data`."""
+    """Return the record of a new role with default settings.
+
+    Only the immutable `local_secret_ids` is read from `data`.
+    """
     return {
         **SETTINGS.new(),
         "role_id": str(uuid.uuid4()),
@@ -124,7 +127,8 @@ def changed(role: Record, data: Mapping[str, Any], limits: TtlLimits) -> tuple[R
         raise ApiError(400, f'period of "{period}" is greater than the backend\'s maximum lease TTL of "{longest}"')
     if role["token_max_ttl"] > limits.longest * SECOND:
         warnings.append(
-            "token_max_ttl is greater than the backend mount's maximum TTL value; issued tokens' max TTL value will be truncated"
+            "token_max_ttl is greater than the backend mount's maximum TTL value; issued tokens' max TTL value will be "
+            "truncated"
         )
     if not (role["bind_secret_id"] or bound_cidrs(role) or role["token_bound_cidrs"]):
         raise ApiError(400, "at least one constraint should be enabled on the role")

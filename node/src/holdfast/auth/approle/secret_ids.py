@@ -39,7 +39,10 @@ PARAMETERS = (
 
 
 def new(role: Record, data: Mapping[str, Any], limits: TtlLimits, now: float) -> Record:
-    """Build the record of a new secret ID from a request. Raises ApiError 400 if the request exceeds the role's limits."""
+    """Build the record of a new secret ID from a request.
+
+    Raises ApiError 400 if the request exceeds the role's limits.
+    """
     if not role["bind_secret_id"]:
         raise ApiError(400, "bind_secret_id is not set on the role")
     bound = networks.given(data, "cidr_list", masked=True)
@@ -73,8 +76,8 @@ def _check_within(own: list[str], of_role: list[str]) -> None:
     if not networks.within(own, of_role):
         raise ApiError(
             400,
-            f"failed to verify subset relationship between CIDR blocks on the role {_listed(of_role)} and CIDR blocks on "
-            f"the secret ID {_listed(own)}",
+            f"failed to verify subset relationship between CIDR blocks on the role {_listed(of_role)} and CIDR blocks "
+            f"on the secret ID {_listed(own)}",
         )
 
 

@@ -150,7 +150,9 @@ class AppRoleStore:
         return None if record is None or secret_ids.expired(record, time.time()) else SecretId(key, record, version)
 
     async def accessors(self, role: Role, after: str = "", limit: int = 0) -> list[str]:
-        """Return the sorted accessors of a role's valid secret ids: those after `after`, and at most `limit` unless that is 0."""
+        """Return the sorted accessors of a role's valid secret ids: those after `after`, and at most `limit` unless
+        that is 0.
+        """
         folder, found = role.folder, list[str]()
         index = await self._loaded_index(folder)
         with TimeSlicer() as rest:
@@ -297,7 +299,10 @@ class AppRoleStore:
         return removed
 
     async def tidy(self, now: float) -> int:
-        """Delete the secret IDs that had expired by `now` or whose role no longer exists. Return how many were deleted."""
+        """Delete the secret IDs that had expired by `now` or whose role no longer exists.
+
+        Return how many were deleted.
+        """
         state, removed = await self._view.version(SALT), 0
         # List the folders before the roles. A role is created before its folder, so a role that is missing afterwards
         # was deleted.

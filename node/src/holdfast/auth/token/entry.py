@@ -89,7 +89,10 @@ class TokenEntry:
         return "root" in self.policies
 
     def issued_by(self, accessor: str) -> bool:
-        """Return whether the mount with `accessor` issued the token. Return True if the token records no issuing mount."""
+        """Return whether the mount with `accessor` issued the token.
+
+        Return True if the token records no issuing mount.
+        """
         return (self.internal_meta or {}).get("mount_accessor", accessor) == accessor
 
     def expired(self, now: float | None = None) -> bool:

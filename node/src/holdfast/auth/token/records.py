@@ -90,7 +90,10 @@ class TokenRecords:
         self._cache = OrderedDict()
 
     def salted(self, text: str) -> str:
-        """Return the salted hash under which a token or accessor is stored. Raises ApiError 500 if the salt is missing."""
+        """Return the salted hash under which a token or accessor is stored.
+
+        Raises ApiError 500 if the salt is missing.
+        """
         if self.salt is None:
             raise ApiError(500, "the token salt is missing from storage; restore a snapshot of this cluster")
         return salted_id(self.salt, token_id(text, self._signing_key))

@@ -191,8 +191,8 @@ def lists_policies(role: Record) -> bool:
 async def policies(role: Record, wanted: Iterable[str], parent: Iterable[str], *, without_default: bool) -> set[str]:
     """Return the policies of a new token, for a role that lists policies. Raises ApiError 400 if it forbids one.
 
-    The token gets the `wanted` policies. Without any, it gets `allowed_policies`, or the `parent`'s policies if the role
-    only disallows some. The result may include policies that the parent lacks.
+    The token gets the `wanted` policies. Without any, it gets `allowed_policies`, or the `parent`'s policies if the
+    role only disallows some. The result may include policies that the parent lacks.
     """
     denied = set(role["disallowed_policies"])
 

@@ -54,7 +54,9 @@ class TokenStore:
         self.revocations.forget()
 
     async def find(self, salted: str) -> TokenEntry | None:
-        """Return a token's entry, or None if it or an ancestor has expired, was revoked, or came from a disabled mount."""
+        """Return a token's entry, or None if it or an ancestor has expired, was revoked, or came from a disabled
+        mount.
+        """
         entry = await self._records.cached(salted)
         if entry is None or entry.num_uses < 0 or entry.expired():
             return None
@@ -93,7 +95,10 @@ class TokenStore:
         return await self._barrier.version(ID_PREFIX + client.salted) != ABSENT
 
     async def salted_by_accessor(self, accessor: str) -> str | None:
-        """Return the salted ID for an accessor, or None. This also finds tokens that are invalid but not deleted yet."""
+        """Return the salted ID for an accessor, or None.
+
+        This also finds tokens that are invalid but not deleted yet.
+        """
         item = await self._barrier.get(ACCESSOR_PREFIX + self.salted(accessor))
         return None if item is None else str(json.loads(item.value)["token_id"])
 

@@ -53,7 +53,9 @@ class Election:
         self.deadline = min(self.deadline, end)
 
     def defer(self, now: float) -> None:
-        """Postpone the election, because another server is about to campaign and two candidates would split the vote."""
+        """Postpone the election, because another server is about to campaign and two candidates would split the
+        vote.
+        """
         self.deadline = max(self.deadline, now + self.timeout * (0.25 + 0.25 * self._random.random()))
 
     def heard(self, now: float) -> None:

@@ -303,7 +303,9 @@ class Leadership:
             self._restores[(peer, restore.file)] = Sender(restore.file, restore.size, restore.sha256)
 
     def restore_held(self) -> bool:
-        """Return whether a quorum of voters has a verified, durable copy of the snapshot file that is being restored."""
+        """Return whether a quorum of voters has a verified, durable copy of the snapshot file that is being
+        restored.
+        """
         if self.restore is None:
             return False
         name = self.restore.file
@@ -361,7 +363,9 @@ class Leadership:
             progress.on_reject(ack.prev, ack.index)
 
     def on_heartbeat_ack(self, peer: str, ack: HeartbeatAck, now: float) -> None:
-        """Record the health that a follower reports in a heartbeat response, and release the reads that this confirms."""
+        """Record the health that a follower reports in a heartbeat response, and release the reads that this
+        confirms.
+        """
         progress = self.progress.get(peer)
         if progress is None or ack.seq < progress.from_seq:
             return

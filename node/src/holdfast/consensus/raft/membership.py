@@ -127,7 +127,10 @@ def remove(old: Configuration, node_id: str) -> Configuration:
 
 
 def with_role(old: Configuration, node_id: str, role: Role) -> Configuration:
-    """Return a copy of the configuration in which server `node_id` has `role`. Raises RefusedError for an unknown ID."""
+    """Return a copy of the configuration in which server `node_id` has `role`.
+
+    Raises RefusedError for an unknown ID.
+    """
     return _with(old, node_id, role=role)
 
 

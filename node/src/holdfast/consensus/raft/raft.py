@@ -145,7 +145,8 @@ class Raft(StateFiles):
             extra={"fields": {"peer": peer, "term": term}},
         )
         # Log the removal before the term. If a power loss kept only the term, this server would pass for a member of
-        # the new incarnation. The term is stored so that a recovery from this server's data supersedes that incarnation.
+        # the new incarnation. The term is stored so that a recovery from this server's data supersedes that
+        # incarnation.
         self._mark_removed()
         self._follow(term, None)
         self._outbox.clear()
@@ -162,8 +163,8 @@ class Raft(StateFiles):
             raise NotLeaderError("this server is not the leader")
         if self.kinds[command[0]] > self.history.latest.format:
             raise t.RefusedError(
-                f"this operation needs format {self.kinds[command[0]]} of the stored data, and the cluster still uses format "
-                f"{self.history.latest.format}: install the same version on every server and finish the upgrade"
+                f"this operation needs format {self.kinds[command[0]]} of the stored data, and the cluster still uses "
+                f"format {self.history.latest.format}: install the same version on every server and finish the upgrade"
             )
         self._applyCommand(command, callback)
 
@@ -180,7 +181,8 @@ class Raft(StateFiles):
         # server on that basis.
         if self._change_waits():
             raise t.RefusedError(
-                "another change to the cluster's Raft configuration (its membership) is under way: try again in a moment",
+                "another change to the cluster's Raft configuration (its membership) is under way: try again in a "
+                "moment",
                 passing=True,
             )
         if new == latest:

@@ -39,7 +39,9 @@ class PendingReads:
 
     @property
     def wants_round(self) -> bool:
-        """Return whether reads are waiting for a round of heartbeats to confirm the leader, and no round is in flight."""
+        """Return whether reads are waiting for a round of heartbeats to confirm the leader, and no round is in
+        flight.
+        """
         return bool(self._waiting) and self._round is None
 
     @property
@@ -52,7 +54,10 @@ class PendingReads:
         return self._round[0] if self._round else None
 
     def covered(self, index: int, done: Done) -> None:
-        """Queue a read that needs no heartbeat round, as the leader lease is valid. Release it once `index` is applied."""
+        """Queue a read that needs no heartbeat round, as the leader lease is valid.
+
+        Release it once `index` is applied.
+        """
         self._confirmed.append((index, done))
 
     def start(self, seq: int, commit: int) -> None:

@@ -135,7 +135,9 @@ class Receiver:
             self._created = self._left > 0
 
     def resume(self, disk: Disk) -> None:
-        """Hash the next piece of the partial file that an interrupted transfer left, so that the transfer can resume."""
+        """Hash the next piece of the partial file that an interrupted transfer left, so that the transfer can
+        resume.
+        """
         data = disk.read(self.part, self.offset, min(self._left, _REHASH_BYTES))
         if not data:  # the file is shorter than expected
             self._left = 0

@@ -208,7 +208,9 @@ class Driver:
 
 
 def _failure(action: Callable[..., None], *arguments: Batch) -> str:
-    """Run a write-ahead log operation and return its error message, or "" on success or a temporary resource shortage."""
+    """Run a write-ahead log operation and return its error message, or "" on success or a temporary resource
+    shortage.
+    """
     try:
         action(*arguments)
     except ResourceExhaustedError:  # raised by `note_end`, which is retried later

@@ -91,7 +91,9 @@ class StateMachine:
 
     @property
     def replacing(self) -> bool:
-        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until then."""
+        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until
+        then.
+        """
         return not self._whole.is_set()
 
     async def whole(self) -> None:
@@ -165,7 +167,10 @@ class StateMachine:
         )
 
     def begin_restore(self, index: int, term: int, restore: RestoreFile) -> None:
-        """Start replacing the state with a restore file. Every key gets `index`, the RESTORE entry's, as its revision."""
+        """Start replacing the state with a restore file.
+
+        Every key gets `index`, the RESTORE entry's, as its revision.
+        """
         path = self._disk.path / restore.file
         load: _Load = lambda pause: _read_records(path, index, pause)  # noqa: E731
         self._run(self._replace(load, lambda: self.raft.restored(index), restore.file))

@@ -59,9 +59,9 @@ def _intact(disk: Disk, name: str, sha256: str) -> bool:
 def make_only_voter(disk: Disk, segment_size: int, address: str, key: str) -> None:
     """Begin a new incarnation of the cluster, in which this server is the only member and all others are removed.
 
-    `address` is its cluster address and `key` the fingerprint of its certificate's key. The whole log becomes committed,
-    because the old leader may have acknowledged entries that this server does not know to be committed. After a power
-    loss, the change is either complete or absent. Raises WalError like `examine`, and OSError.
+    `address` is its cluster address and `key` the fingerprint of its certificate's key. The whole log becomes
+    committed, because the old leader may have acknowledged entries that this server does not know to be committed.
+    After a power loss, the change is either complete or absent. Raises WalError like `examine`, and OSError.
     """
     log, old = examine(disk)
     term, index = incarnation.next_start(log.term), log.entries[-1].index + 1

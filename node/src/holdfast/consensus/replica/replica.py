@@ -89,8 +89,8 @@ class Replica:
         """
         if not (path / "raft").is_dir():
             raise t.WalError(
-                f"{path / 'identity'} says that this server has data, but the directory {path / 'raft'} is missing: restore it; "
-                f"{repair_hint(node_id, None)}"
+                f"{path / 'identity'} says that this server has data, but the directory {path / 'raft'} is missing: "
+                f"restore it; {repair_hint(node_id, None)}"
             )
         self.node_id = node_id
         self.disk = FileDisk(path / "raft")
@@ -146,8 +146,9 @@ class Replica:
             log.warning("write-ahead log recovered", extra={"fields": {"detail": warning}})
         if (recovered.cluster_id, recovered.node_id) != (credentials.cluster_id, self.node_id):
             raise t.WalError(
-                f"the Raft write-ahead log belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, but the identity "
-                f"files belong to {self.node_id} of {credentials.cluster_id}: restore the data directory as it was"
+                f"the Raft write-ahead log belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, "
+                f"but the identity files belong to {self.node_id} of {credentials.cluster_id}: restore the data "
+                "directory as it was"
             )
         self.machine = StateMachine(self.disk, self.fatal, lambda: self.replaced(), self._kept)
         kept = {recovered.snapshot.file} if recovered.snapshot else set()
@@ -370,7 +371,9 @@ class Replica:
 
     @property
     def replacing(self) -> bool:
-        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until then."""
+        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until
+        then.
+        """
         return self.machine.replacing
 
     async def whole(self) -> None:
@@ -526,7 +529,9 @@ class Replica:
 
     @property
     def leader_answers(self) -> bool:
-        """Return whether this follower can request a read index: the leader is connected and its version supports that."""
+        """Return whether this follower can request a read index: the leader is connected and its version supports
+        that.
+        """
         leader = self.raft.leader_id
         if leader is None or not self.transport.connected(leader):
             return False
@@ -546,7 +551,10 @@ class Replica:
     # --- leadership ---
 
     async def transfer(self, to: str | None, timeout: float) -> None:
-        """Transfer leadership to `to`, or to the best candidate if it is None. Raises NotLeaderError or RefusedError."""
+        """Transfer leadership to `to`, or to the best candidate if it is None.
+
+        Raises NotLeaderError or RefusedError.
+        """
         leading = self.raft.leadership
         if leading is None:
             raise NotLeaderError("this server is not the leader")
@@ -554,7 +562,8 @@ class Replica:
         if target is None:
             who = f"server {to} cannot" if to else "no other voter can"
             raise t.RefusedError(
-                f"{who} take over now as leader: the new leader must be an unsealed voter that is connected and caught up"
+                f"{who} take over now as leader: the new leader must be an unsealed voter that is connected and caught "
+                "up"
             )
         self.driver.post()
         deadline = time.monotonic() + timeout

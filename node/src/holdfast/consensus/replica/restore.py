@@ -61,15 +61,15 @@ async def _wait_until_copied(raft: Raft, driver: Driver, leading: Leadership, si
             raise t.NotLeaderError("leadership was lost while the snapshot was copied; nothing was changed")
         if full := leading.voters_without_space():
             raise t.NoSpaceError(
-                f"the disks of {', '.join(full)} lack space for the {size:,} bytes of the snapshot; free some space and "
-                "restore it again; nothing was changed"
+                f"the disks of {', '.join(full)} lack space for the {size:,} bytes of the snapshot; free some space "
+                "and restore it again; nothing was changed"
             )
         if (now := leading.restore_progress()) != held:
             held, since = now, clock.now()
         elif clock.now() - since > STALL_TIMEOUT_S:
             raise t.RefusedError(
-                f"the servers have received no snapshot data for {STALL_TIMEOUT_S:.0f} s: check that a quorum of them can be "
-                "reached and has working disks, and restore it again; nothing was changed"
+                f"the servers have received no snapshot data for {STALL_TIMEOUT_S:.0f} s: check that a quorum of them "
+                "can be reached and has working disks, and restore it again; nothing was changed"
             )
         progress("copying", held, size)
         driver.post()

@@ -70,8 +70,8 @@ class Credentials:
             context.load_cert_chain(self.certificate, self.key)
         except (ssl.SSLError, ValueError):
             raise WalError(
-                f"{self.certificate}, {self.key.name} and the CA in {NAME} beside them are damaged or do not belong together: "
-                f"restore them; {repair_hint('', None)}"
+                f"{self.certificate}, {self.key.name} and the CA in {NAME} beside them are damaged or do not belong "
+                f"together: restore them; {repair_hint('', None)}"
             ) from None
         return context
 

@@ -35,7 +35,10 @@ class PeerMap:
         self._links[peer] = frozenset(names)
 
     def heard_addresses(self, peer: str, payload: bytes) -> None:
-        """Store the addresses of the servers that `peer` is connected to. Raises WireError unless it is a string map."""
+        """Store the addresses of the servers that `peer` is connected to.
+
+        Raises WireError unless it is a string map.
+        """
         places = unpack(payload)
         if not isinstance(places, dict) or not _all_strings(places) or not _all_strings(places.values()):
             raise WireError("the peer's report of server addresses is malformed")

@@ -192,7 +192,9 @@ class Transport:
         return transport
 
     async def unreachable(self, peer: str, address: str) -> str:
-        """Return why `peer` cannot be reached at `address` (host:port), or "" if it responds with a valid certificate."""
+        """Return why `peer` cannot be reached at `address` (host:port), or "" if it responds with a valid
+        certificate.
+        """
         try:
             transport = await self._connect(asyncio.Protocol, address)
         except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:

@@ -27,7 +27,10 @@ _SNAPSHOT_SPACE_GRACE_S = (
 
 
 def spare(free: int, total: int) -> int:
-    """Return how many of the disk's `free` bytes may be used after keeping a safety margin. The result can be negative."""
+    """Return how many of the disk's `free` bytes may be used after keeping a safety margin.
+
+    The result can be negative.
+    """
     return free - min(_RESERVE_BYTES, total // 20)
 
 

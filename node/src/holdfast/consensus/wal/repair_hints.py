@@ -18,13 +18,13 @@ def repair_hint(node_id: str, configuration: Configuration | None) -> str:
     voters = sorted(configuration.voters - {node_id}) if configuration is not None else []
     if configuration is not None and not voters:
         return (
-            "this server was the cluster's only voter, so nothing else may hold the data: do not wipe it; restore its directory "
-            "from a backup, or a snapshot into a new cluster"
+            "this server was the cluster's only voter, so nothing else may hold the data: do not wipe it; restore its "
+            "directory from a backup, or a snapshot into a new cluster"
         )
     others = f"the other voters are {', '.join(voters)}: " if voters else ""
     return (
-        f"{others}if the cluster works without this server, wipe this server and join it again; if not, keep its directory, "
-        "which may be the only copy"
+        f"{others}if the cluster works without this server, wipe this server and join it again; if not, keep its "
+        "directory, which may be the only copy"
     )
 
 

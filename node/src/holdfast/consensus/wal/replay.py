@@ -178,8 +178,8 @@ def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
         )
     if newest.sequence > last or end < newest.end:
         raise CorruptionError(
-            f"{name}: offset {end if newest.sequence == last else 0} is damaged but was durable up to offset {newest.end}: "
-            "the disk has lost data of the Raft write-ahead log"
+            f"{name}: offset {end if newest.sequence == last else 0} is damaged but was durable up to offset "
+            f"{newest.end}: the disk has lost data of the Raft write-ahead log"
         )
 
 
@@ -320,9 +320,9 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
         )
     elif result.entries[-1].index != prev_index or result.entries[-1].term != prev_term:
         raise CorruptionError(
-            f"{name}: offset 0 continues after entry {prev_index}, but {segment_name(scan.segments[-1].sequence)} ends with "
-            f"entry {result.entries[-1].index} at offset {scan.segments[-1].end}: "
-            "entries are lost between these two segments of the write-ahead log"
+            f"{name}: offset 0 continues after entry {prev_index}, but {segment_name(scan.segments[-1].sequence)} ends "
+            f"with entry {result.entries[-1].index} at offset {scan.segments[-1].end}: entries are lost between these "
+            "two segments of the write-ahead log"
         )
     result.term, result.voted_for, result.commit = term, voted, max(commit, result.commit)
     result.snapshot = Snapshot.unpack(snapshot) if snapshot else None
@@ -373,7 +373,8 @@ def _check(result: Recovered, first: str) -> None:
     base = result.entries[0].index
     if base > 1 and (result.snapshot is None or result.snapshot.index < base):
         raise CorruptionError(
-            f"{first}: offset 0: the write-ahead log starts after entry {base}, but no snapshot covers the earlier entries"
+            f"{first}: offset 0: the write-ahead log starts after entry {base}, but no snapshot covers the earlier "
+            "entries"
         )
     result.commit = max(1, min(result.commit, result.entries[-1].index))
     if result.snapshot is not None:

@@ -106,7 +106,10 @@ class AuditBroker:
 
 
 async def _any(writes: Collection[PendingWrite] | None) -> bool:
-    """Wait until one device has written an entry, and return False if all fail. Slower ones finish in the background."""
+    """Wait until one device has written an entry, and return False if all fail.
+
+    Slower ones finish in the background.
+    """
     if writes is None:
         return True
     while len(writes) > 1:

@@ -144,7 +144,10 @@ class Devices:
             await asyncio.wait(last, timeout=_DRAIN_TIMEOUT_S)
 
     async def test(self, device: DeviceConfig) -> None:
-        """Check a new device by opening it and writing a test entry. Raises ValueError with the reason if that fails."""
+        """Check a new device by opening it and writing a test entry.
+
+        Raises ValueError with the reason if that fails.
+        """
         sink, style = self.settings.parts(device)
         try:
             if failure := await sink.open():

@@ -65,13 +65,17 @@ def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> Non
     if settings.declared and cluster is not None and 0 < cluster.format < SAFEGUARDS_FORMAT:
         raise ApiError(
             400,
-            "audit blocks cannot be used until the upgrade is finished, since an earlier version would not audit: remove them from "
-            "this server's configuration until every server runs the new version and 'holdfast operator raft finish-upgrade' is done",
+            "audit blocks cannot be used until the upgrade is finished, since an earlier version would not audit: "
+            "remove them from this server's configuration until every server runs the new version and 'holdfast "
+            "operator raft finish-upgrade' is done",
         )
 
 
 class AuditTable:
-    """The audit table of an unsealed server. `leads()` returns whether this server is the leader and may write to it."""
+    """The audit table of an unsealed server.
+
+    `leads()` returns whether this server is the leader and may write to it.
+    """
 
     def __init__(
         self,

@@ -30,7 +30,10 @@ class ServingState:
         self._removed = self.cluster is not None and self.cluster.removed()
 
     def unsealed(self) -> UnsealedState:
-        """Return the unsealed state. Raises ApiError 503 if the server is sealed or has been removed from its cluster."""
+        """Return the unsealed state.
+
+        Raises ApiError 503 if the server is sealed or has been removed from its cluster.
+        """
         if self._removed:
             raise removed()
         if self._unsealed_state is None:

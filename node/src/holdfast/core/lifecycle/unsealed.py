@@ -253,7 +253,10 @@ class UnsealedState:
             self._followed = version
 
     async def _stored_keyring(self) -> tuple[Keyring, Version]:
-        """Open the stored keyring with the keys in memory, or else with the seal. Raises KeysReplaced and StorageError."""
+        """Open the stored keyring with the keys in memory, or else with the seal.
+
+        Raises KeysReplaced and StorageError.
+        """
         known = self._keyring or self.barrier.keyring
         try:
             return await follow(self._storage, known)

@@ -74,8 +74,8 @@ class MountTable:
     """The in-memory table of all secrets engines and auth methods. Call `adopt` before use.
 
     Writes go through the leader's barrier. `changes` counts this process's writes to the table, so that a reader can
-    detect that its copy is stale. Hold `lock` while changing an entry. `copies` has the UUIDs of data that an upgrade is
-    writing, which must not be deleted although it is marked as that of a disabled mount.
+    detect that its copy is stale. Hold `lock` while changing an entry. `copies` has the UUIDs of data that an upgrade
+    is writing, which must not be deleted although it is marked as that of a disabled mount.
     """
 
     def __init__(
@@ -107,12 +107,17 @@ class MountTable:
         self._keys: dict[str, str | None] = {}
 
     def adopt(self, mounts: Iterable[MountEntry], auth: Iterable[MountEntry]) -> None:
-        """Replace the in-memory secrets engines and auth methods with the stored entries that `read_tables` returned."""
+        """Replace the in-memory secrets engines and auth methods with the stored entries that `read_tables`
+        returned.
+        """
         self.mounts, self.auth = self._build_table(mounts), self._build_table(auth)
         self._keys = {}
 
     async def exists(self, accessor: str) -> bool:
-        """Return whether the mount with this accessor is stored. The table in memory may be out of date on a standby."""
+        """Return whether the mount with this accessor is stored.
+
+        The table in memory may be out of date on a standby.
+        """
         keys = self._keys
         if accessor not in keys and (mount := self.by_accessor(accessor)) is not None:
             keys[accessor] = mount.entry.key
@@ -215,7 +220,9 @@ class MountTable:
         return self.auth.holding(path, len(AUTH_PATH))
 
     def locate(self, path: str) -> tuple[Mount | None, MountRoute | None, Mapping[str, str]]:
-        """Return the mount that contains `path`, the matching route in its backend, and that route's path parameters."""
+        """Return the mount that contains `path`, the matching route in its backend, and that route's path
+        parameters.
+        """
         mount = self.match_auth(path) if path[:5] == AUTH_PATH else self.mounts.holding(path)
         if mount is None or mount.engine is None:
             return mount, None, NO_PARAMS
@@ -333,9 +340,9 @@ class MountTable:
     async def _mark_format(self, entry: MountEntry) -> dict[str, Version]:
         """Before `entry` is stored, store the marker of the data format that its type needs.
 
-        Return the transaction precondition that the marker is unchanged, or none if there is no marker. The marker needs
-        its own transaction, because a database does not return the entry's version from a transaction that writes two
-        keys.
+        Return the transaction precondition that the marker is unchanged, or none if there is no marker. The marker
+        needs its own transaction, because a database does not return the entry's version from a transaction that writes
+        two keys.
         """
         if entry.table == "auth":
             since = max(SAFEGUARDS_FORMAT, AUTH.get(entry.type, BackendType).since)

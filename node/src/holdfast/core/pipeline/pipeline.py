@@ -250,8 +250,9 @@ class Pipeline:
         """
         core, client = self.core, None
         if state is not None:
-            # A write that commits needs no read barrier, because the commit fails if this server is no longer the leader.
-            # If such a write is denied, no commit follows, so the barrier comes before the denial. Engines do the same.
+            # A write that commits needs no read barrier, because the commit fails if this server is no longer the
+            # leader. If such a write is denied, no commit follows, so the barrier comes before the denial. Engines do
+            # the same.
             engine = request.mount.engine if request.mount else None
             current = request.operation in _READS or not route.commits or (engine is not None and not engine.commits)
             if current and not on_standby:
@@ -318,7 +319,10 @@ class Pipeline:
         return False
 
     async def _stores_nothing(self, path: str) -> bool:
-        """Return whether a write needs no leader. If that is out of date, its commit fails, and it is then forwarded."""
+        """Return whether a write needs no leader.
+
+        If that is out of date, its commit fails, and it is then forwarded.
+        """
         mount, mount_route, params = self.core.unsealed().mounts.locate(path)
         if mount is None:  # A standby loads new mounts only when it needs them.
             mount, mount_route, params = (await self.core.following()).mounts.locate(path)

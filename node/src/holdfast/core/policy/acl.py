@@ -269,7 +269,9 @@ class Acl:
         return permission is not None and "sudo" in permission.capabilities
 
     def capabilities(self, path: str) -> list[str]:
-        """Return the sorted capabilities on `path` for sys/capabilities: ["root"], ["deny"] or those that are granted."""
+        """Return the sorted capabilities on `path` for sys/capabilities: ["root"], ["deny"] or those that are
+        granted.
+        """
         if self.root:
             return ["root"]
         permission = self.find(self._paths.canonical(path, final_slash=True), listing=True)

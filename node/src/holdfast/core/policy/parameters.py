@@ -179,7 +179,8 @@ def _check_size(items: list[Any], count: int) -> None:
     if (size + _COST_PER_ITEM * (len(items) - 1)) * count > _MAX_COMPARISON_COST:
         raise ApiError(
             400,
-            f"a request parameter with {len(items)} items is too long for a policy that compares it with {count} values",
+            f"a request parameter with {len(items)} items is too long for a policy that compares it with {count} "
+            "values",
         )
 
 

@@ -38,8 +38,8 @@ _MAX_COMPILED = 10_000
 _MAX_ACLS, _MAX_ACL_RULES = 10_000, 200_000  # The cached ACLs, and the rules in all of them together.
 _ATTEMPTS = 5
 _NO_EXPIRATION = ("", "0001-01-01T00:00:00Z")
-# This is not OpenBao's name for the field. Version 0.3.0 kept that one from converted snapshots without applying it, and
-# an upgrade must not begin to.
+# This is not OpenBao's name for the field. Version 0.3.0 kept that one from converted snapshots without applying it,
+# and an upgrade must not begin to.
 ALLOWS_SLASHES = "TemplateSlashes"
 # The known fields of a stored policy. A policy with an expiration is unusable here. Writing it again removes the
 # expiration.

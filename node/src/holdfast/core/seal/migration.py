@@ -42,7 +42,10 @@ class _NotReady(Exception):
 
 
 class _NewSeal(NamedTuple):
-    """The target seal of a migration, with the storage entries to write for it. `unseal_key` is None for auto-unseal."""
+    """The target seal of a migration, with the storage entries to write for it.
+
+    `unseal_key` is None for auto-unseal.
+    """
 
     seal: Seal
     values: dict[str, bytes]
@@ -137,7 +140,8 @@ class SealMigration:
             return
         if self._cluster.format < KEY_ROTATION_FORMAT:
             raise _NotReady(
-                "the cluster's upgrade must be finished before the seal can change (holdfast operator raft finish-upgrade)"
+                "the cluster's upgrade must be finished before the seal can change (holdfast operator raft "
+                "finish-upgrade)"
             )
         state = self._cluster.autopilot_state()
         able = {server.node_id for server in state.servers if self._mark() in server.seals} if state else set()
@@ -172,7 +176,8 @@ class SealMigration:
         key = await self._recovery_key(stored, await self._seals.usable(old.type))
         if key is None:
             raise _NotReady(
-                "a migration to Shamir turns the recovery keys into unseal keys, but there are none: generate recovery keys first"
+                "a migration to Shamir turns the recovery keys into unseal keys, but there are none: generate recovery "
+                "keys first"
             )
         return _NewSeal(seal_of_shares(key), {SEAL_CONFIG_KEY: _holders(stored).to_bytes()}, key)
 

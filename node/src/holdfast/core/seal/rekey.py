@@ -189,8 +189,8 @@ class Rekey:
     ) -> RekeyResult | None:
         """Start a rekey. Raises ApiError 400 if the request is invalid or a rekey is already in progress.
 
-        `authenticated` is True if a token authorised the request. A cluster without recovery keys then gets its first ones at
-        once, and they are returned. Otherwise the result is None.
+        `authenticated` is True if a token authorised the request. A cluster without recovery keys then gets its first
+        ones at once, and they are returned. Otherwise the result is None.
         """
         self._data_keys.check("a rekey")
         unseal = await self._keyholders.unseal()
@@ -200,7 +200,8 @@ class Rekey:
             if wanted.pgp_keys or wanted.backup or wanted.verify:
                 raise ApiError(
                     400,
-                    "pgp_keys, backup and require_verification apply to unseal keys, which a cluster with auto-unseal does not have",
+                    "pgp_keys, backup and require_verification apply to unseal keys, which a cluster with auto-unseal "
+                    "does not have",
                 )
             wanted = RekeyConfig(1, 1)
         wanted.check()

@@ -92,7 +92,9 @@ class KeyRotation:
                     await self._wake.wait()
 
     async def _catch_up(self) -> None:
-        """Reload the keyring from storage, in case an interrupted write of it by this server was committed after all."""
+        """Reload the keyring from storage, in case an interrupted write of it by this server was committed after
+        all.
+        """
         async with self._one_at_a_time:
             with contextlib.suppress(BarrierError):  # The state was replaced, and the loader deals with that.
                 await self._barrier.follow()
@@ -125,7 +127,10 @@ class KeyRotation:
         return stored >= _MIN_BLOCK and self._barrier.opened == await self._barrier.version(SALT_KEY)
 
     async def rotate(self, why: str = "asked for") -> None:
-        """Add a new data key and encrypt with it from now on. Raises ApiError 400 during an upgrade, and StorageError."""
+        """Add a new data key and encrypt with it from now on.
+
+        Raises ApiError 400 during an upgrade, and StorageError.
+        """
         self.check("a new data key")
         await self.change(Keyring.rotated, why=why)
 

@@ -25,8 +25,8 @@ from holdfast.storage.types import Backend, HighAvailability, RaftMembership, St
 WRONG_SHARES = "unable to retrieve stored keys: invalid key: failed to decrypt keys from storage"
 
 _MIGRATION_PENDING = (
-    "this server is configured with a different seal than the cluster: submit enough keys to sys/unseal with migrate, or wait until "
-    "the leader has finished the seal migration"
+    "this server is configured with a different seal than the cluster: submit enough keys to sys/unseal with migrate, "
+    "or wait until the leader has finished the seal migration"
 )
 _NO_SHARES = "this cluster has no recovery keys: restart this server, and it unseals automatically"
 _MIGRATION_NEEDS_KEYS = (

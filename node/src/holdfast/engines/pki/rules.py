@@ -149,7 +149,8 @@ def validity(
             raise ApiError(
                 400,
                 f"cannot satisfy request, as TTL would result in notAfter of {fields.format_time(found.end)} that is "
-                f"beyond the expiration of the CA certificate at {fields.format_time(issuer_end)}; ask for a shorter ttl",
+                f"beyond the expiration of the CA certificate at {fields.format_time(issuer_end)}; ask for a shorter "
+                "ttl",
             )
         found.end = issuer_end
     bound = role["not_after_bound"]

@@ -181,7 +181,10 @@ AUTO_TIDY = Schema(
 
 
 class Role:
-    """A checked role. `values` has its fields as a response shows them. Raises ApiError 400 if it cannot be enforced."""
+    """A checked role.
+
+    `values` has its fields as a response shows them. Raises ApiError 400 if it cannot be enforced.
+    """
 
     def __init__(self, record: Record) -> None:
         if problem := ROLE.problem(record):

@@ -36,7 +36,10 @@ _QUERY_TIMEOUT_S = 3  # timeout for connecting and for each statement; it must b
 
 
 class Election:
-    """A `HighAvailability` based on a database lock. While this server leads, standbys redirect clients to `api_addr`."""
+    """A `HighAvailability` based on a database lock.
+
+    While this server leads, standbys redirect clients to `api_addr`.
+    """
 
     membership = None
 
@@ -77,7 +80,9 @@ class Election:
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def stop(self) -> None:
-        """Leave the leader election: stop polling the leader lock in PostgreSQL, release it, and close the connection."""
+        """Leave the leader election: stop polling the leader lock in PostgreSQL, release it, and close the
+        connection.
+        """
         task, self._task = self._task, None
         if task is not None:
             task.cancel()
@@ -223,8 +228,8 @@ class Election:
     async def _ask(self, statement: str) -> list[tuple[Any, ...]]:
         """Run a statement and return its rows.
 
-        Raises psycopg.Error, including after `_QUERY_TIMEOUT_S` seconds, because a database may keep a connection open without
-        responding.
+        Raises psycopg.Error, including after `_QUERY_TIMEOUT_S` seconds, because a database may keep a connection open
+        without responding.
         """
         asked = asyncio.ensure_future(self._execute(statement))
         try:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Translation of database errors. The driver's messages are never passed on, as they may name hosts, users or values."""
+"""Translation of database errors.
+
+The driver's messages are never passed on, as they may name hosts, users or values.
+"""
 
 from __future__ import annotations
 

@@ -93,11 +93,10 @@ class Statements:
         process = f"left({{0}}.node_id, -{COUNTER_DIGITS})"
         # Within one Raft cluster the highest term wins. If no cluster owns the fence (''), any claim wins.
         self.claim_term = (
-            f"INSERT INTO {fence} AS f (cluster_id, term, node_id) VALUES (%s, %s, %s) ON CONFLICT (one) DO UPDATE "
-            "SET cluster_id = excluded.cluster_id, term = excluded.term, node_id = excluded.node_id "
-            "WHERE f.cluster_id = '' OR (f.cluster_id = excluded.cluster_id AND (f.term < excluded.term "
-            f"OR (f.term = excluded.term AND (f.node_id = '' OR {process.format('f')} = {process.format('excluded')})))) "
-            "RETURNING term"
+            f"INSERT INTO {fence} AS f (cluster_id, term, node_id) VALUES (%s, %s, %s) ON CONFLICT (one) DO UPDATE SET "
+            "cluster_id = excluded.cluster_id, term = excluded.term, node_id = excluded.node_id WHERE f.cluster_id = "
+            "'' OR (f.cluster_id = excluded.cluster_id AND (f.term < excluded.term OR (f.term = excluded.term AND "
+            f"(f.node_id = '' OR {process.format('f')} = {process.format('excluded')})))) RETURNING term"
         )
         self.claim_again = (
             f"UPDATE {fence} SET node_id = %(name)s WHERE term = %(term)s AND starts_with(node_id, %(process)s) "

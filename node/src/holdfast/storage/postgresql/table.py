@@ -57,8 +57,8 @@ _FOREIGN = (
     "nothing was changed: give holdfast a table of its own"
 )
 _OLDER = (
-    "the database holds less than it has acknowledged: a replica that lagged behind may have taken over, or an older copy was "
-    "restored. What was written since is lost, and the server reloads its state"
+    "the database holds less than it has acknowledged: a replica that lagged behind may have taken over, or an older "
+    "copy was restored. What was written since is lost, and the server reloads its state"
 )
 _POOLER = (
     "the connection_url leads to a pooler that switches database sessions within a connection, as PgBouncer does with "
@@ -369,7 +369,9 @@ class PostgresTable:
         return Unavailable(STORAGE_REVERTED)
 
     def _ended(self) -> StorageError:
-        """Return the error for a call during which this process lost, or had to renew, its claim to write to the table."""
+        """Return the error for a call during which this process lost, or had to renew, its claim to write to the
+        table.
+        """
         if self._leads is not None:
             return NotLeader("this server is not the leader")
         return TakenOver(self._replaced) if self._replaced else Unavailable(STORAGE_REVERTED)

@@ -166,7 +166,8 @@ class RaftStorage:
             size += _key_size(key)
         if size > self.settings.max_transaction_size:
             raise EntryTooLarge(
-                f"the storage transaction is too large; got {size} bytes, max: {self.settings.max_transaction_size} bytes"
+                f"the storage transaction is too large; got {size} bytes, max: {self.settings.max_transaction_size} "
+                "bytes"
             )
         if running.lacking:
             raise Unavailable(

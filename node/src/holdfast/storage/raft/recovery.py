@@ -85,7 +85,10 @@ def _opened(path: Path, node_id: str) -> Iterator[tuple[FileDisk, str]]:
 
 
 def _check_owner(path: Path) -> None:
-    """Raise StorageError unless Raft data exist and belong to this account. The server could not open another's files."""
+    """Raise StorageError unless Raft data exist and belong to this account.
+
+    The server could not open another's files.
+    """
     try:
         owner = (path / "raft").stat().st_uid
     except PermissionError:
@@ -125,8 +128,8 @@ def _check_quorum_lost(configuration: t.Configuration) -> None:
     running = {voter.node_id for voter, accepts in zip(voters, accepted, strict=True) if accepts}
     if quorum.reached(configuration.voters, running):
         raise StorageError(
-            f"a quorum of the voters ({', '.join(sorted(running))}) accepts connections, so the cluster may still work: "
-            "start and unseal this server instead, or add -ignore-quorum to discard what only the others hold"
+            f"a quorum of the voters ({', '.join(sorted(running))}) accepts connections, so the cluster may still "
+            "work: start and unseal this server instead, or add -ignore-quorum to discard what only the others hold"
         )
 
 

@@ -34,7 +34,8 @@ _KEYS: dict[str, Reader] = {
 _HA = {"ha_enabled": v.boolean, "ha_table": v.string}
 _ENVIRONMENT = {"PG_CONNECTION_URL": "connection_url"}
 EXTRA = (
-    'storage "postgresql" needs the packages of the extra postgresql: add it to holdfast_extras, or install it from a clone: '
+    'storage "postgresql" needs the packages of the extra postgresql: add it to holdfast_extras, or install it from a '
+    "clone: "
     "pip install './node[postgresql]'"
 )
 

@@ -53,7 +53,8 @@ def combine(block: Block, data: StorageConfig, raft: StorageConfig) -> SharedCon
         raise ConfigError(f'{block.where()}: storage "raft" is highly available by itself; leave ha_storage out')
     if not isinstance(data, ShareableConfig):
         raise ConfigError(
-            f'{block.where()}: ha_storage needs a storage that every server reaches: "postgresql", or "file" on a shared '
+            f'{block.where()}: ha_storage needs a storage that every server reaches: "postgresql", or "file" on a '
+            "shared "
             "file system"
         )
     if raft.retry_join:

@@ -20,7 +20,10 @@ DECISION = Path(__file__).parents[5] / "docs" / "decisions" / "0005-stock-method
 
 
 def running(wanted: set[str]) -> set[str]:
-    """Return the SyncObj methods that run in simulated clusters after construction. Stop once all of `wanted` have run."""
+    """Return the SyncObj methods that run in simulated clusters after construction.
+
+    Stop once all of `wanted` have run.
+    """
     seen: set[str] = set()
     constructing = 0
 

@@ -196,7 +196,10 @@ def test_durability_holds_wherever_the_power_is_cut(tmp_path: Path, monkeypatch:
 
 
 async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fails_after: int | None = None) -> None:
-    """Run servers until a power cut, or until the first one's disk fails after `fails_after` calls. Then restart them."""
+    """Run servers until a power cut, or until the first one's disk fails after `fails_after` calls.
+
+    Then restart them.
+    """
     world = World(patch, folder, count)
     servers = list(world.nodes.values())
     for server in servers:

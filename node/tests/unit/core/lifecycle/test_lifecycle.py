@@ -134,7 +134,8 @@ async def test_an_interrupted_init_is_detected(new_node: NewNode) -> None:
         (StorageError("no room"), "no room; {wipe} and init again"),
         (
             OutcomeUnknown("gone"),
-            "gone; {wipe} and init again; if it then reports that it is already initialised and you have no keys for it, ",
+            "gone; {wipe} and init again; if it then reports that it is already initialised and you have no keys for "
+            "it, ",
         ),
         (PreconditionFailed("k"), "another server has initialised this storage; {wipe} and join the others"),
     ],

@@ -372,7 +372,8 @@ def test_json_and_base64_policies() -> None:
             "private",
         ),
         (
-            'path "kv/*" {\n capabilities = ["read"]\n denied_parameters { a = [] }\n denied_parameters = { b = [] }\n}\n',
+            'path "kv/*" {\n capabilities = ["read"]\n denied_parameters { a = [] }\n denied_parameters = { b = [] }\n'
+            "}\n",
             ["read"],
             "a",
         ),

@@ -199,7 +199,8 @@ async def test_update_never_creates(node: Any, monkeypatch: pytest.MonkeyPatch, 
 @pytest.mark.parametrize("path", ["sys/policies/acl/own", "sys/policy/own"])
 async def test_a_rule_with_an_unknown_template_gets_a_warning(leader: Any, path: str) -> None:
     text = (
-        'path "kv/{{identity.id}}/*" { capabilities = ["read"] }\npath "kv/{{identity.entity.id}}" { capabilities = ["read"] }\n'
+        'path "kv/{{identity.id}}/*" { capabilities = ["read"] }\n'
+        'path "kv/{{identity.entity.id}}" { capabilities = ["read"] }\n'
         'path "kv/{{entity.name}}" { capabilities = ["deny"] }'
     )
     status, answer = await leader.call("PUT", path, {"policy": text})

@@ -89,7 +89,9 @@ def test_a_refused_connection_is_reported_readably(lab: Lab) -> None:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
-        with pytest.raises(Unreachable, match=rf"no connection to https://127.0.0.1:{port}/v1/sys/init: .*refused") as caught:
+        with pytest.raises(
+            Unreachable, match=rf"no connection to https://127.0.0.1:{port}/v1/sys/init: .*refused"
+        ) as caught:
             Client(f"https://127.0.0.1:{port}", settings(lab)).get("sys/init")
     assert "object at 0x" not in str(caught.value)
 
@@ -179,7 +181,8 @@ def test_a_truncated_download_fails_or_is_detectably_short(lab: Lab, tmp_path: p
     whole = len(cluster.state)
     out = io.BytesIO()
     Client(lab.nodes["n1"].url, settings(lab, token=cluster.token)).download("sys/storage/raft/snapshot", out.write)
-    assert len(out.getvalue()) > whole / 4  # The transport cannot detect this, but the archive check does (test_raft_snapshot).
+    # The transport cannot detect this, but the archive check does (test_raft_snapshot).
+    assert len(out.getvalue()) > whole / 4
 
 
 def test_the_token_is_not_shown() -> None:

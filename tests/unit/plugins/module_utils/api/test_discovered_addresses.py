@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a token is never sent to an http address that a server reports, while operations that need no token still work."""
+"""Tests that a token is never sent to an http address that a server reports, while operations that need no token still
+work.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +38,13 @@ def plain() -> t.Iterator[Plain]:
         def _serve(self) -> None:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode("utf-8", "replace")
             heard.extend(text for text in (self.headers.get("X-Vault-Token"), body) if text)
-            answer = {"initialized": True, "sealed": False, "ha_enabled": True, "is_self": True, "leader_address": found.url}
+            answer = {
+                "initialized": True,
+                "sealed": False,
+                "ha_enabled": True,
+                "is_self": True,
+                "leader_address": found.url,
+            }
             answer["raft_applied_index"] = 11  # The same index as the servers behind it.
             content = json.dumps(answer).encode()
             self.send_response(200)
@@ -64,13 +72,20 @@ def behind_tls(lab: Lab, plain: Plain, monkeypatch: pytest.MonkeyPatch) -> Lab:
     leader, nodes = FakeNode.leader, FakeNode._ha_nodes
     monkeypatch.setattr(FakeNode, "leader", lambda self: {**leader(self), "leader_address": plain.url})
     monkeypatch.setattr(
-        FakeNode, "_ha_nodes", lambda self: [{**node, "api_address": f"{plain.url}/{number}"} for number, node in enumerate(nodes(self))]
+        FakeNode,
+        "_ha_nodes",
+        lambda self: [{**node, "api_address": f"{plain.url}/{number}"} for number, node in enumerate(nodes(self))],
     )
     return lab
 
 
 def params(lab: Lab, *names: str, **extra: t.Any) -> dict[str, t.Any]:
-    return {**lab.params(lab.nodes["n1"].cluster), "url": [lab.nodes[name].url for name in names], "wait_timeout": 10, **extra}
+    return {
+        **lab.params(lab.nodes["n1"].cluster),
+        "url": [lab.nodes[name].url for name in names],
+        "wait_timeout": 10,
+        **extra,
+    }
 
 
 @pytest.mark.parametrize("names", [("n2",), ("n2", "n1"), ("n1",)])
@@ -82,7 +97,9 @@ def test_a_leader_at_http_gets_no_token(behind_tls: Lab, plain: Plain, names: tu
     assert plain.heard == []
 
 
-def test_the_leader_is_contacted_at_the_address_that_the_user_gave(behind_tls: Lab, plain: Plain, tmp_path: pathlib.Path) -> None:
+def test_the_leader_is_contacted_at_the_address_that_the_user_gave(
+    behind_tls: Lab, plain: Plain, tmp_path: pathlib.Path
+) -> None:
     """A standby would redirect the snapshot download to http."""
     assert run_module(raft_snapshot.main, params(behind_tls, "n2", "n1", path=str(tmp_path / "a.snap")))["changed"]
     assert plain.heard == []
@@ -106,11 +123,14 @@ def test_an_http_address_from_the_user_is_used(lab: Lab, plain: Plain) -> None:
     assert "s.x" in plain.heard
 
 
-@pytest.mark.parametrize("given", [(), ("https://127.0.0.1:1",), ("https://127.0.0.1:1", "http://127.0.0.1"), ("http://h", "https://h")])
+@pytest.mark.parametrize(
+    "given", [(), ("https://127.0.0.1:1",), ("https://127.0.0.1:1", "http://127.0.0.1"), ("http://h", "https://h")]
+)
 def test_a_discovered_http_address_is_refused(plain: Plain, given: tuple[str, ...]) -> None:
     client = Client(plain.url, Settings(token="s.x", given=given, timeout=5))
     with pytest.raises(
-        Unreachable, match=r"the servers report the address http://.*a token is never sent over plain http .*; check api_addr"
+        Unreachable,
+        match=r"the servers report the address http://.*a token is never sent over plain http .*; check api_addr",
     ):
         client.put("sys/unseal", {"key": "secret"})
     assert plain.heard == []

@@ -48,9 +48,14 @@ def test_node_status_is_parsed(transcripts: Transcripts) -> None:
     )
     assert (leader.is_leader, leader.sealed) == (True, False)
     assert (leader.threshold, leader.shares, leader.applied_index) == (3, 5, 31)
-    sealed = parse_node("u", body(transcripts, "sys/seal-status", "", "sealed"), body(transcripts, "sys/health", "", "sealed"), {})
+    sealed = parse_node(
+        "u", body(transcripts, "sys/seal-status", "", "sealed"), body(transcripts, "sys/health", "", "sealed"), {}
+    )
     assert (sealed.initialized, sealed.sealed, sealed.is_leader, sealed.leader_address) == (True, True, False, "")
     fresh = parse_node(
-        "u", body(transcripts, "sys/seal-status", "", "uninitialised"), body(transcripts, "sys/health", "", "uninitialised"), {}
+        "u",
+        body(transcripts, "sys/seal-status", "", "uninitialised"),
+        body(transcripts, "sys/health", "", "uninitialised"),
+        {},
     )
     assert (fresh.initialized, fresh.threshold) == (False, 0)

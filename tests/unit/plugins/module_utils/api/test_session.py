@@ -30,7 +30,12 @@ class Standby:
 
 def test_a_standby_that_cannot_report_its_seal_counts_as_unsealed() -> None:
     node = read_node(t.cast(t.Any, Standby('barrier seal type of "shamir" does not match loaded type of "static"')))
-    assert (node.initialized, node.sealed, node.product, node.leader_address) == (True, False, "OpenBao", "https://n1:8200")
+    assert (node.initialized, node.sealed, node.product, node.leader_address) == (
+        True,
+        False,
+        "OpenBao",
+        "https://n1:8200",
+    )
     with pytest.raises(ApiError, match="something else"):
         read_node(t.cast(t.Any, Standby("something else")))
 
@@ -44,7 +49,9 @@ def test_the_same_error_after_the_last_key_counts_as_unsealed() -> None:
         def put(self, path: str, body: dict[str, t.Any]) -> Response:
             given.append((path, body))
             if len(given) == 2:
-                raise ApiError("500", 500, self.url, ['barrier seal type of "shamir" does not match loaded type of "static"'])
+                raise ApiError(
+                    "500", 500, self.url, ['barrier seal type of "shamir" does not match loaded type of "static"']
+                )
             return Response(200, {"sealed": True})
 
     shares = ["ab" * 33, "cd" * 33]

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that only the options determine the trusted CAs and the client certificate, and that they are validated early."""
+"""Tests that only the options determine the trusted CAs and the client certificate, and that they are validated
+early.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,12 @@ import threading
 import typing as t
 
 import pytest
-from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, PrivateFormat, load_pem_private_key
+from cryptography.hazmat.primitives.serialization import (
+    BestAvailableEncryption,
+    Encoding,
+    PrivateFormat,
+    load_pem_private_key,
+)
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api import tls as api_tls
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
@@ -36,7 +43,9 @@ def elsewhere(tmp_path: pathlib.Path) -> str:
 
 
 @pytest.mark.parametrize("name", BUNDLES)
-def test_the_environment_does_not_affect_trusted_cas(lab: Lab, elsewhere: str, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_environment_does_not_affect_trusted_cas(
+    lab: Lab, elsewhere: str, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     node, own = lab.node("n1"), str(lab.tls / "ca.pem")
     monkeypatch.setenv(name, elsewhere)
     assert answers(node.url, use_proxy=True, ca_cert=own)
@@ -49,7 +58,9 @@ def test_the_environment_does_not_affect_trusted_cas(lab: Lab, elsewhere: str, n
     assert len(node.requests) == heard
 
 
-def test_a_proxy_from_the_environment_is_used_only_on_request(lab: Lab, elsewhere: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_proxy_from_the_environment_is_used_only_on_request(
+    lab: Lab, elsewhere: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """TLS is verified through the proxy as on any other connection."""
     asked: list[bytes] = []
 
@@ -99,7 +110,9 @@ def test_the_system_cas_are_trusted_by_default(lab: Lab, elsewhere: str, monkeyp
         answers(node.url, ca_cert=elsewhere)
 
 
-def test_bundled_cas_are_used_when_the_system_has_none(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_bundled_cas_are_used_when_the_system_has_none(
+    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Small containers may have no CAs. The bundle of `requests` applies then."""
     (tmp_path / "empty").mkdir()
     monkeypatch.setenv("SSL_CERT_DIR", str(tmp_path / "empty"))
@@ -121,10 +134,16 @@ def test_a_ca_directory_needs_hashed_names(lab: Lab, tmp_path: pathlib.Path) -> 
 
 @pytest.fixture
 def files(tls: pathlib.Path, tmp_path: pathlib.Path) -> pathlib.Path:
-    place = pki_certificate.CertificatePaths(*(str(path) for path in (tmp_path / "cert", tmp_path / "key", tls / "ca.pem", tls / "ca.key")))
-    pki_certificate.issue(place, pki_certificate.CertificateSpec("client", "ann", (), 30, 1), datetime.datetime.now(datetime.timezone.utc))
+    place = pki_certificate.CertificatePaths(
+        *(str(path) for path in (tmp_path / "cert", tmp_path / "key", tls / "ca.pem", tls / "ca.key"))
+    )
+    pki_certificate.issue(
+        place, pki_certificate.CertificateSpec("client", "ann", (), 30, 1), datetime.datetime.now(datetime.timezone.utc)
+    )
     certificate, key = (tmp_path / "cert").read_text(), (tmp_path / "key").read_bytes()
-    encrypted = load_pem_private_key(key, None).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x"))
+    encrypted = load_pem_private_key(key, None).private_bytes(
+        Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x")
+    )
     (tmp_path / "both").write_text(certificate + key.decode())
     (tmp_path / "encrypted").write_bytes(encrypted)
     (tmp_path / "both-encrypted").write_text(certificate + encrypted.decode())
@@ -184,7 +203,9 @@ def test_partial_chains_work_before_python_3_10(monkeypatch: pytest.MonkeyPatch)
     assert named == older.PARTIAL_CHAIN
 
 
-def test_a_certificate_need_not_pass_strict_verification(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_certificate_need_not_pass_strict_verification(
+    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A plain `openssl req -x509` makes a CA without a key usage, which Python refuses by default since 3.13."""
     create = "openssl req -x509 -nodes -newkey ed25519"
     for options in (

@@ -12,7 +12,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refus
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hardening
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO
 
-EARLY = "allow perm=any uid=0 : dir=/\ndeny perm=any pattern=ld_so : all\ndeny perm=any all : ftype=application/x-bad-elf\n"
+EARLY = (
+    "allow perm=any uid=0 : dir=/\ndeny perm=any pattern=ld_so : all\ndeny perm=any all : ftype=application/x-bad-elf\n"
+)
 LIBRARIES = "deny_log perm=open all : ftype=application/x-sharedlib\n"
 PROGRAMS = "allow perm=execute all : trust=1\ndeny_log perm=execute all : all\n"
 OURS = "allow perm=any all : dir=/opt/server/\n"

@@ -31,8 +31,14 @@ def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.An
     ("given", "says"),
     [
         ({}, ""),
-        ({"interpreter": ["/root/.pyenv/versions/3.13.0/bin/python3"]}, "python: /root/.pyenv/versions/3.13.0/bin/python3 is hidden"),
-        ({"interpreter": ["/home/a/.local/share/uv/python/bin/python3.13"]}, "like everything under /home: choose another path"),
+        (
+            {"interpreter": ["/root/.pyenv/versions/3.13.0/bin/python3"]},
+            "python: /root/.pyenv/versions/3.13.0/bin/python3 is hidden",
+        ),
+        (
+            {"interpreter": ["/home/a/.local/share/uv/python/bin/python3.13"]},
+            "like everything under /home: choose another path",
+        ),
         ({"data_dir": "/home/vault/data"}, "data_dir: /home/vault/data/default is hidden"),
         ({"data_dir": "/homes/vault/data"}, ""),
         ({"data_dir": "/home/vault/data", "unit": False}, ""),
@@ -42,7 +48,10 @@ def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.An
         ({"data_dir": "/srv/my data"}, "data_dir: '/srv/my data' has a character that is special to systemd"),
         ({"data_dir": "/srv/my data", "unit": False}, ""),
         ({"config_dir": "/srv/100%"}, "config_dir: '/srv/100%' has a character"),
-        ({"settings": {"pid_file": "/run/holdfast.pid"}}, "may not write to /run/holdfast.pid, its pid_file: leave it out"),
+        (
+            {"settings": {"pid_file": "/run/holdfast.pid"}},
+            "may not write to /run/holdfast.pid, its pid_file: leave it out",
+        ),
         ({"settings": {"pid_file": "/run/holdfast.pid"}, "unit": False}, "may not write to /run/holdfast.pid"),
         (
             {"audit": [{"type": "file", "options": {"file_path": "/etc/audit.log"}}]},
@@ -52,17 +61,29 @@ def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.An
         ({"settings": {"pid_file": "/var/lib/holdfast/default/pid"}}, ""),
         ({"settings": {"pid_file": "/tmp/holdfast.pid"}}, ""),
         ({"settings": {"pid_file": "/proc/nowhere/pid"}}, ""),
-        ({"storage_settings": {"path": "/srv/vault"}}, "storage_settings: the server may not write to /srv/vault, its path: leave it out"),
+        (
+            {"storage_settings": {"path": "/srv/vault"}},
+            "storage_settings: the server may not write to /srv/vault, its path: leave it out",
+        ),
         ({"storage_settings": {"path": "/srv/vault"}, "unit": False}, "may not write to /srv/vault"),
         ({"storage_settings": {"path": "/run/lock"}, "unit": False}, ""),
         ({"storage_settings": {"path": "/var/lib/holdfast/default/a"}}, ""),
-        ({"listener_settings": {"tls_client_ca_file": "/root/ca.pem"}, "_given": TLS}, "listener_settings: /root/ca.pem is hidden"),
-        ({"listener_settings": {"tls_client_ca_file": "/root/ca.pem"}}, ""),
-        ({"retry_join": [{"auto_join": "x", "leader_ca_cert_file": "/home/ca.pem"}]}, "retry_join: /home/ca.pem is hidden"),
         (
-            {"storage": "postgresql", "postgresql_url": "postgres://u:secret@h/n?sslmode=verify-full&sslrootcert=/root/ca.pem"},
-            "holdfast_node_postgresql_url: /root/ca.pem is hidden from the server by its unit, like everything under /root: "
-            "choose another path",
+            {"listener_settings": {"tls_client_ca_file": "/root/ca.pem"}, "_given": TLS},
+            "listener_settings: /root/ca.pem is hidden",
+        ),
+        ({"listener_settings": {"tls_client_ca_file": "/root/ca.pem"}}, ""),
+        (
+            {"retry_join": [{"auto_join": "x", "leader_ca_cert_file": "/home/ca.pem"}]},
+            "retry_join: /home/ca.pem is hidden",
+        ),
+        (
+            {
+                "storage": "postgresql",
+                "postgresql_url": "postgres://u:secret@h/n?sslmode=verify-full&sslrootcert=/root/ca.pem",
+            },
+            "holdfast_node_postgresql_url: /root/ca.pem is hidden from the server by its unit, like everything under "
+            "/root: choose another path",
         ),
         ({"storage": "postgresql", "postgresql_url": "postgres://u:secret@h/n?sslrootcert=/root/ca.pem"}, ""),
     ],
@@ -89,7 +110,9 @@ def test_unsuitable_mount_options_are_reported(monkeypatch: pytest.MonkeyPatch, 
 
 
 def test_symlink_targets_are_checked(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every link in the chain matters, because an installation refers to the interpreter by the path that it was given."""
+    """Every link in the chain matters, because an installation refers to the interpreter by the path that it was
+    given.
+    """
     home, first, second = (tmp_path / name for name in ("home", "first", "second"))
     home.mkdir()
     (home / "link").symlink_to("/usr/bin/python3")
@@ -105,7 +128,8 @@ def test_symlink_targets_are_checked(tmp_path: pathlib.Path, monkeypatch: pytest
 
 
 @pytest.mark.parametrize(
-    ("mode", "file", "readable"), [(0o700, 0o644, False), (0o710, 0o644, True), (0o755, 0o600, False), (0o755, 0o640, True)]
+    ("mode", "file", "readable"),
+    [(0o700, 0o644, False), (0o710, 0o644, True), (0o755, 0o600, False), (0o755, 0o640, True)],
 )
 def test_paths_that_the_account_cannot_read_are_reported(mode: int, file: int, readable: bool) -> None:
     """The account may belong to any group."""
@@ -122,7 +146,9 @@ def test_paths_that_the_account_cannot_read_are_reported(mode: int, file: int, r
         assert told(**wish, create_user=False) == "", "it is that of the task"
 
 
-def test_a_hidden_path_is_refused_before_the_first_change(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hidden_path_is_refused_before_the_first_change(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The exception is a unit that the administrator has overridden, which may expose the path."""
     host, drop_in = Host(tmp_path), "/etc/systemd/system/holdfast-a.service.d/own.conf"
     monkeypatch.setattr(reach, "HIDDEN", (str(tmp_path / "data"),))
@@ -135,7 +161,9 @@ def test_a_hidden_path_is_refused_before_the_first_change(tmp_path: pathlib.Path
     assert not (tmp_path / "config").exists()
 
 
-def test_an_installation_with_a_hidden_python_is_replaced(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_installation_with_a_hidden_python_is_replaced(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """It cannot be reused for the interpreter that is configured now."""
     host, python = Host(tmp_path), tmp_path / "opt" / "current" / "bin" / "python"
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "DropInPaths=\n")

@@ -22,7 +22,9 @@ def rendered(*devices):
 
 
 def error(*devices, new=True, unit=False, **given):
-    return audit.block_error(options(audit=list(devices), **given), audit.added("", rendered(*devices)) if new else [], unit)
+    return audit.block_error(
+        options(audit=list(devices), **given), audit.added("", rendered(*devices)) if new else [], unit
+    )
 
 
 @pytest.mark.parametrize(
@@ -61,7 +63,11 @@ def test_an_undeclared_device_gets_its_directory_but_no_block():
         ([PREFIXED], {"hcl": "allow_audit_log_prefixing = true"}, ""),
         ([LOG, {**LOG, "path": "file/second"}], {}, "file/ and file/second/ overlap"),
         ([{"type": "file"}], {}, "needs the option file_path"),
-        ([{"type": "file", "options": {"file_path": "/nonexistent/a", "mode": "0000"}}], {}, "does not create /nonexistent/a"),
+        (
+            [{"type": "file", "options": {"file_path": "/nonexistent/a", "mode": "0000"}}],
+            {},
+            "does not create /nonexistent/a",
+        ),
     ],
 )
 def test_a_block_with_which_openbao_cannot_lead_is_found(devices, given, text):
@@ -74,7 +80,10 @@ def test_the_receiver_of_a_new_device_must_accept_connections(kind):
     with socket.socket() as receiver:
         receiver.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{receiver.getsockname()[1]}"
-        device = {"type": kind, "options": {"address": address} if kind == "socket" else {"uri": f"http://{address}/log"}}
+        device = {
+            "type": kind,
+            "options": {"address": address} if kind == "socket" else {"uri": f"http://{address}/log"},
+        }
         assert "accepts no connection from this host" in error(device)
         assert not error(device, new=False)
         assert not error({**device, "options": {**device["options"], "skip_test": True}})
@@ -97,7 +106,11 @@ def test_a_new_log_is_tried_before_the_restart(tmp_path):
 def test_a_device_that_is_about_to_arrive_is_tried_as_the_running_server(tmp_path):
     devices = {"file/": {"type": "file", "options": {"file_path": f"{tmp_path}/log/a"}, "entry": "{type: file}"}}
     (found,) = audit.arrival_errors(devices, os.getpid(), "openbao")
-    assert [text for text in ("No such file", f"ReadWritePaths={tmp_path}/log ", "holdfast_audit: {type: file}") if text not in found] == []
+    assert [
+        text
+        for text in ("No such file", f"ReadWritePaths={tmp_path}/log ", "holdfast_audit: {type: file}")
+        if text not in found
+    ] == []
     assert "ReadWritePaths" not in audit.arrival_errors(devices, os.getpid(), "")[0]
     assert "not running" in audit.arrival_errors(devices, 0, "")[0]
     (tmp_path / "log").mkdir()

@@ -32,7 +32,9 @@ config = load_config(pathlib.Path(sys.argv[1]))
 def options(**given: t.Any) -> dict[str, t.Any]:
     """Return the options as the module sees them."""
     about = {"version": "1", "extras": [], "path": "", "tls": False, "ca": False}
-    found = ArgumentSpecValidator(SPEC).validate({"node_id": "n1", "api_addr": "https://10.0.0.1:8200", "_given": about, **given})
+    found = ArgumentSpecValidator(SPEC).validate(
+        {"node_id": "n1", "api_addr": "https://10.0.0.1:8200", "_given": about, **given}
+    )
     assert not found.error_messages
     return t.cast("dict[str, t.Any]", found.validated_parameters)
 
@@ -112,7 +114,9 @@ def test_the_database_url_stays_out_of_the_configuration(tmp_path: pathlib.Path)
     path = written(tmp_path, **wish, **more)
     assert "planted" not in path.read_text()
     assert files.variables(options(**wish)) == {"BAO_PG_CONNECTION_URL": url}
-    described, parallel = read(path, "[config.storage.describe(), config.storage.data.settings.max_parallel]", BAO_PG_CONNECTION_URL=url)
+    described, parallel = read(
+        path, "[config.storage.describe(), config.storage.data.settings.max_parallel]", BAO_PG_CONNECTION_URL=url
+    )
     assert described == 'postgresql (table: a "b".c), ha_storage raft (path: /var/lib/holdfast/default)'
     assert parallel == 4
     assert storage(path.read_text()) == 'postgresql a "b".c'
@@ -146,7 +150,10 @@ def test_addresses_are_derived_from_the_api_address(tmp_path: pathlib.Path) -> N
         "0.0.0.0:8200",
         "0.0.0.0:9000",
     )
-    assert addresses(options(listen_address="127.0.0.1:1", cluster_listen_address="127.0.0.1:2"))[2:] == ("127.0.0.1:1", "127.0.0.1:2")
+    assert addresses(options(listen_address="127.0.0.1:1", cluster_listen_address="127.0.0.1:2"))[2:] == (
+        "127.0.0.1:1",
+        "127.0.0.1:2",
+    )
 
 
 def test_the_environment_and_its_digest() -> None:
@@ -154,11 +161,15 @@ def test_the_environment_and_its_digest() -> None:
     assert files.environment_file(values) == 'A="a \\"b\\" \\$c \\`d\\` \\\\ e"\nB="5"\n_c=""\n'
     digest = files.environment_digest
     assert digest({}, "n1") == ""
-    assert digest({"A": "1", "B": "2"}, "n1") == digest({"B": "2", "A": "1"}, "n1") != digest({"A": "1", "B": "3"}, "n1")
+    assert (
+        digest({"A": "1", "B": "2"}, "n1") == digest({"B": "2", "A": "1"}, "n1") != digest({"A": "1", "B": "3"}, "n1")
+    )
     assert digest({"A": "1"}, "n1") != digest({"A": "1"}, "n2")
 
 
-def unit(home: str = "/opt/holdfast/1-abi", environment: bool = False, extras: t.Sequence[str] = (), **given: t.Any) -> str:
+def unit(
+    home: str = "/opt/holdfast/1-abi", environment: bool = False, extras: t.Sequence[str] = (), **given: t.Any
+) -> str:
     wish = options(**given)
     return files.unit(wish, files.InstancePaths.of(wish), "holdfast", home, environment, extras, "0123abcd")
 
@@ -199,7 +210,9 @@ AUDIT = [{"type": "file", "path": "log", "options": {"file_path": "/var/log/open
 
 
 def test_seal_and_audit_blocks_are_written_but_never_shown() -> None:
-    wish = options(seal=SEAL, audit=AUDIT, retry_join=[{"leader_api_addr": "https://n2:8200", "leader_client_key": KEY}])
+    wish = options(
+        seal=SEAL, audit=AUDIT, retry_join=[{"leader_api_addr": "https://n2:8200", "leader_client_key": KEY}]
+    )
     places = files.InstancePaths.of(wish, OPENBAO)
     text = files.configuration(wish, places, files.joins(wish, places))
     assert text.endswith(
@@ -221,7 +234,9 @@ audit "file" "log" {
     assert '  token = "…"\n' in shown
     assert "audit" not in files.protected(wish, VAULT), "it is told by the API"
     assert files.audit_directories(wish) == ["/var/log/openbao"]
-    assert f"ReadWritePaths={places.data} /var/log/openbao\n" in files.unit(wish, places, "openbao", "/opt", False, [], "")
+    assert f"ReadWritePaths={places.data} /var/log/openbao\n" in files.unit(
+        wish, places, "openbao", "/opt", False, [], ""
+    )
 
 
 def test_two_seals_are_written_during_a_migration() -> None:
@@ -234,7 +249,27 @@ def test_two_seals_are_written_during_a_migration() -> None:
 def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> None:
     """The seal settings are random strings of HCL's special characters."""
     rng = random.Random(18)
-    fragments = ['"', "\\", "${", "$", "{", "}", "%{", "\n", "\t", "\x00", "\x7f", "ü", "\u2028", "🚀", "\\u0041", "#", "//", "/*", "a"]
+    fragments = [
+        '"',
+        "\\",
+        "${",
+        "$",
+        "{",
+        "}",
+        "%{",
+        "\n",
+        "\t",
+        "\x00",
+        "\x7f",
+        "ü",
+        "\u2028",
+        "🚀",
+        "\\u0041",
+        "#",
+        "//",
+        "/*",
+        "a",
+    ]
     strings = {f"k{number}": "".join(rng.choices(fragments, k=rng.randrange(8))) for number in range(500)}
     path = written(tmp_path, cluster_name="Prod München 🚀")
     assert read(path, "config.cluster_name") == "Prod München 🚀"
@@ -242,7 +277,9 @@ def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> No
     program = "import json, sys; from holdfast.hcl.parser import parse_hcl\n"
     program += "print(json.dumps(dict(parse_hcl(sys.stdin.read(), '')['seal'][0]['any'][0])))"
     surroundings = {**os.environ, "PYTHONPATH": str(ROOT / "node" / "src")}
-    done = subprocess.run([sys.executable, "-c", program], input=text, env=surroundings, capture_output=True, text=True, check=True)
+    done = subprocess.run(
+        [sys.executable, "-c", program], input=text, env=surroundings, capture_output=True, text=True, check=True
+    )
     assert json.loads(done.stdout) == strings
 
 

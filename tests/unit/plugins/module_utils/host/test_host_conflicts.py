@@ -57,7 +57,9 @@ def test_a_port_holder_is_reported_without_permission_to_inspect_it(monkeypatch:
     monkeypatch.setattr(neighbours, "process_of", lambda _inode, _first: 0)
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = f"127.0.0.1:{server.getsockname()[1]}"
-        own, other = (f'  address = "127.0.0.1:1"\n  cluster_address = "{place}"\n' for place in (address, "127.0.0.1:2"))
+        own, other = (
+            f'  address = "127.0.0.1:1"\n  cluster_address = "{place}"\n' for place in (address, "127.0.0.1:2")
+        )
         assert neighbours.holder_of(address, os.getpid(), own) == ""
         for pid, configuration in ((os.getpid(), other), (0, own)):
             assert "which this task may not inspect" in neighbours.holder_of(address, pid, configuration)
@@ -69,7 +71,10 @@ def test_a_unit_left_by_an_earlier_attempt_is_reported(
     """It may be enabled and waiting for the port."""
     monkeypatch.setattr(neighbours, "SERVERS", (PROGRAM,))
     with socket.create_server(("127.0.0.1", 0)) as stranger:
-        options = {"api_addr": f"127.0.0.1:{stranger.getsockname()[1]}", **dict.fromkeys(("cluster_addr", "listen_address"))}
+        options = {
+            "api_addr": f"127.0.0.1:{stranger.getsockname()[1]}",
+            **dict.fromkeys(("cluster_addr", "listen_address")),
+        }
         options["cluster_listen_address"] = None
         (tmp_path / "unit").write_text("ExecStart=/opt/x/bin/holdfast server")
         for unit, told in ((str(tmp_path / "unit"), True), ("", False)):
@@ -90,7 +95,11 @@ def test_a_unit_left_by_an_earlier_attempt_is_reported(
         ("etc/openbao.hcl", 'listener "tcp" {}', "etc has the configuration of another server"),
         ("etc/holdfast.hcl", 'listener "tcp" {}', ""),
         ("unit", "ExecStart=/usr/bin/bao server -config=/etc/openbao", "a systemd unit holdfast of another program"),
-        ("unit", "ExecStart=/opt/x/bin/holdfast server -config={place}/other", "the systemd unit holdfast runs another node, that of"),
+        (
+            "unit",
+            "ExecStart=/opt/x/bin/holdfast server -config={place}/other",
+            "the systemd unit holdfast runs another node, that of",
+        ),
         ("unit", "ExecStart=/opt/x/bin/holdfast server -config={place}/moved", ""),
         ("unit", "ExecStart=/opt/x/bin/holdfast server -config={place}/etc/config/holdfast.hcl", ""),
         ("lib/data/raft/000001.log", "", ""),
@@ -98,7 +107,9 @@ def test_a_unit_left_by_an_earlier_attempt_is_reported(
         ("etc/config/credentials.json", "{}", ""),
     ],
 )
-def test_resources_of_other_software_are_reported(places: InstancePaths, tmp_path: pathlib.Path, file: str, text: str, says: str) -> None:
+def test_resources_of_other_software_are_reported(
+    places: InstancePaths, tmp_path: pathlib.Path, file: str, text: str, says: str
+) -> None:
     for name, data in (("other", "/elsewhere"), ("moved", places.data)):
         (tmp_path / name).write_text(f'  path = "{data}"\n')
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
@@ -118,7 +129,9 @@ class Host:
         return int(command[1] == "start"), f"UnitFileState={self.state}\n" if command[1] == "show" else "", "it failed"
 
 
-def test_an_existing_server_is_looked_for_only_in_its_own_directories(places: InstancePaths, tmp_path: pathlib.Path) -> None:
+def test_an_existing_server_is_looked_for_only_in_its_own_directories(
+    places: InstancePaths, tmp_path: pathlib.Path
+) -> None:
     pathlib.Path(places.configuration).touch()
     (tmp_path / "lib" / "vault.db").touch()
     assert neighbours.others(places, "") == ""

@@ -12,7 +12,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config, hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.validation import hcl_errors
-from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options, read, written
+from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import (
+    options,
+    read,
+    written,
+)
 
 TEXT = """\ufeff# seal "transit" { is a comment\r
 UI = true // and this\r
@@ -70,7 +74,9 @@ def test_a_syntax_error_names_only_its_line(text: str, line: int) -> None:
         (None, ["ui"], None),
     ],
 )
-def test_settings_that_have_another_variable_are_refused(text: str | None, settings: list[str], error: str | None) -> None:
+def test_settings_that_have_another_variable_are_refused(
+    text: str | None, settings: list[str], error: str | None
+) -> None:
     assert hcl_errors(text, settings) == ([error] if error else [])
 
 
@@ -87,10 +93,14 @@ def test_values_stay_out_of_diffs_and_messages() -> None:
     [
         ({"user_lockout": {"userpass": {"a": 1}, "all": None}}, ['user_lockout "all" {', 'user_lockout "userpass" {']),
         ({"plugin": {"secret": {"a": {"b": 1}, "c": {}}}}, ['plugin "secret" "a" {', 'plugin "secret" "c" {']),
-        ({"plugin": [{"type": "auth", "name": "a"}, {"secret": {"b": {}}}]}, ['plugin "auth" "a" {', 'plugin "secret" "b" {']),
+        (
+            {"plugin": [{"type": "auth", "name": "a"}, {"secret": {"b": {}}}]},
+            ['plugin "auth" "a" {', 'plugin "secret" "b" {'],
+        ),
         ({"listener": {"tcp": [{"address": "a"}, {"address": "b"}]}}, ['listener "tcp" {'] * 2),
         ({"service_registration": {"kubernetes": {}}}, ['service_registration "kubernetes" {']),
-        ({"user_lockout": {"type": "userpass"}}, []),  # This form has always worked, and rewriting it would restart the servers.
+        # This form has always worked, and rewriting it would restart the servers.
+        ({"user_lockout": {"type": "userpass"}}, []),
         ({"user_lockout": None, "telemetry": {"a": {"b": 1}}}, []),
     ],
 )
@@ -100,8 +110,13 @@ def test_labelled_blocks_follow_the_main_listener(settings: dict[str, t.Any], he
 
 
 def test_the_server_reads_labelled_blocks_and_plain_hcl(tmp_path: pathlib.Path) -> None:
-    settings = {"listener": {"tcp": {"address": "127.0.0.1:9101", "tls_disable": True}}, "api_addr": "https://balancer:443"}
-    path = written(tmp_path, settings=settings, hcl='listener "tcp" {\n address = "127.0.0.1:9103"\n tls_disable = true\n}')
+    settings = {
+        "listener": {"tcp": {"address": "127.0.0.1:9101", "tls_disable": True}},
+        "api_addr": "https://balancer:443",
+    }
+    path = written(
+        tmp_path, settings=settings, hcl='listener "tcp" {\n address = "127.0.0.1:9103"\n tls_disable = true\n}'
+    )
     assert read(path, "[len(config.listeners), config.api_addr]") == [3, "https://balancer:443"]
 
 
@@ -118,6 +133,10 @@ def test_plain_hcl_replaces_a_default() -> None:
         (HOLDFAST, {"settings": {"plugin_directory": "/plugins", "plugin_auto_download": True}}, False),
     ],
 )
-def test_the_unit_may_write_only_plugins_that_it_downloads(kind: Product, given: dict[str, t.Any], writable: bool) -> None:
+def test_the_unit_may_write_only_plugins_that_it_downloads(
+    kind: Product, given: dict[str, t.Any], writable: bool
+) -> None:
     wish = options(**given)
-    assert (" /plugins\n" in config.unit(wish, config.InstancePaths.of(wish, kind), "a", "/opt/a", False, [], "0")) == writable
+    assert (
+        " /plugins\n" in config.unit(wish, config.InstancePaths.of(wish, kind), "a", "/opt/a", False, [], "0")
+    ) == writable

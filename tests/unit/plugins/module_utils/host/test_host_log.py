@@ -14,7 +14,9 @@ SETUP = "core: post-unseal setup failed: no audit"
 
 
 def entry(message, level="error", at="11:59:00Z", **more):
-    return json.dumps({"@level": level, "@message": message, "@module": "core", "@timestamp": f"2026-01-01T{at}", **more})
+    return json.dumps(
+        {"@level": level, "@message": message, "@module": "core", "@timestamp": f"2026-01-01T{at}", **more}
+    )
 
 
 FAILED = entry("post-unseal setup failed", error="no audit")
@@ -36,7 +38,10 @@ NOISE = [entry("entering standby mode", "info")] * 200
         ([entry("a", "warn"), entry("failed to unseal core", "warn")], ["core: failed to unseal core"]),
         (["2026-01-01T12:59:00.000+0100 [ERROR] core: a: error=b"], ["core: a: error=b"]),
         (["2026-01-01T12:00:00.000+0100 [ERROR] core: a"], []),
-        (["2026-01-01T11:59:00.000Z [ERROR] core: a:", "  error=", "  | one", "  | \t* two", "  "], ["core: a: error= one * two"]),
+        (
+            ["2026-01-01T11:59:00.000Z [ERROR] core: a:", "  error=", "  | one", "  | \t* two", "  "],
+            ["core: a: error= one * two"],
+        ),
         (["Error initializing listener: in use"], ["Error initializing listener: in use"]),
         (["Error initializing listener: in use", *NOISE], []),
         (["vault.service: Failed with result 'oom-kill'."], ["vault.service: Failed with result 'oom-kill'."]),

@@ -10,7 +10,10 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 
 
 def configuration(url: str, cluster: str) -> str:
-    return f'cluster_name = "{cluster}"\n\nlistener "tcp" {{\n  address = "{url.partition("://")[2]}"\n  tls_cert_file = "a"\n}}\n'
+    return (
+        f'cluster_name = "{cluster}"\n\nlistener "tcp" {{\n  address = "{url.partition("://")[2]}"\n'
+        '  tls_cert_file = "a"\n}\n'
+    )
 
 
 def test_another_clusters_server_stays() -> None:

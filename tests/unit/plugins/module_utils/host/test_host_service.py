@@ -40,8 +40,13 @@ def systemd(host: Host) -> service.Systemd:
         (["ActiveState=activating", "NRestarts=3"], None),
     ],
 )
-def test_unit_states_are_classified_as_running_or_not(monkeypatch: pytest.MonkeyPatch, state: list[str], found: str | None) -> None:
-    """A server may start slowly with a large write-ahead log. A crash loop does not count as running, so it gets the new files."""
+def test_unit_states_are_classified_as_running_or_not(
+    monkeypatch: pytest.MonkeyPatch, state: list[str], found: str | None
+) -> None:
+    """A server may start slowly with a large write-ahead log.
+
+    A crash loop does not count as running, so it gets the new files.
+    """
     monkeypatch.setattr(service, "hash_of_process", lambda _pid: "of the process")
     host = Host("MainPID=1", *state)
     assert systemd(host).running() == found
@@ -68,7 +73,10 @@ def test_root_in_a_container_reads_the_environment_from_systemd(environment: str
     ("log", "found"),
     [
         (["Error initializing core: no", '{"@level":"info","@message":"a"}'], "Error initializing core: no"),
-        (['{"@level":"info","@message":"a"}', '{"@level":"error","@message":"b"}'], '{"@level":"error","@message":"b"}'),
+        (
+            ['{"@level":"info","@message":"a"}', '{"@level":"error","@message":"b"}'],
+            '{"@level":"error","@message":"b"}',
+        ),
         (['{"@level":"info","@message":"a"}'], '{"@level":"info","@message":"a"}'),
         ([str(number) for number in range(9)], "4 | 5 | 6 | 7 | 8"),
     ],

@@ -38,10 +38,14 @@ def test_the_trial_has_the_permissions_of_the_account():
         assert nobody.error(str(log)) == ""
         log.touch()
         log.chmod(0o666)
-        assert nobody.error(str(log)) == "Operation not permitted", "the server could not set the mode of another account's file"
+        assert nobody.error(str(log)) == "Operation not permitted", (
+            "the server could not set the mode of another account's file"
+        )
 
 
-@pytest.mark.parametrize(("path", "read_only"), [("/var/log/audit/a", False), ("/var/log/audit2/a", True), ("/a", True)])
+@pytest.mark.parametrize(
+    ("path", "read_only"), [("/var/log/audit/a", False), ("/var/log/audit2/a", True), ("/a", True)]
+)
 def test_the_innermost_and_latest_mount_counts(path, read_only):
     assert is_read_only(path, MOUNTS) is read_only
 

@@ -12,24 +12,33 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import config,
 
 CONFIGURATIONS = {
     "hcl": 'listener "tcp" {\n tls_cert_file = "/tls.pem"\n}\nstorage "raft" {\n  path = "DATA"\n}\n',
-    "crlf and a slash": 'listener "tcp" {\r\n tls_cert_file="/tls.pem"\r\n}\r\nstorage raft {\r\n  path="DATA/"\r\n}\r\n',
+    "crlf and a slash": (
+        'listener "tcp" {\r\n tls_cert_file="/tls.pem"\r\n}\r\nstorage raft {\r\n  path="DATA/"\r\n}\r\n'
+    ),
     "json": '{"listener": [{"tcp": {"tls_cert_file": "/tls.pem"}}], "storage": [{"raft": {"path": "DATA"}}]}',
     "retry_join first": 'storage "raft" {\n retry_join { leader_api_addr = "https://a" }\n path = "DATA"\n}\n'
     'listener "tcp" { tls_disable = true }\nlistener "tcp" { tls_cert_file = "/tls.pem" }',
     "bom": '\ufeff{"listener": {"tcp": {"tls_cert_file": "/tls.pem"}}, "backend": {"raft": {"path": "DATA"}}}',
-    "comments": '#storage "raft" { path = "/" }\n/* tls_cert_file = "/old"\n*/ storage "raft" { // path = "/"\n path = "DATA" }\n'
-    'seal "transit" { mount_path = "/" }\nlistener "tcp" { tls_cert_file = "/tls.pem" }',
+    "comments": (
+        '#storage "raft" { path = "/" }\n/* tls_cert_file = "/old"\n*/ storage "raft" { // path = "/"\n'
+        ' path = "DATA" }\n'
+        'seal "transit" { mount_path = "/" }\nlistener "tcp" { tls_cert_file = "/tls.pem" }'
+    ),
 }
 
 
 def located(command: str = "", **given: str) -> location.Installation:
-    module = types.SimpleNamespace(params={"location": {**dict.fromkeys(location.NAMES), **given}}, run_command=lambda _: (0, command, ""))
+    module = types.SimpleNamespace(
+        params={"location": {**dict.fromkeys(location.NAMES), **given}}, run_command=lambda _: (0, command, "")
+    )
     return location.locate(module)
 
 
 @pytest.mark.parametrize("flag", ["-config={}/server.hcl", "-config {}", "--config={}/"])
 @pytest.mark.parametrize("name", CONFIGURATIONS)
-def test_an_unmanaged_servers_files_are_read_from_its_configuration(tmp_path: pathlib.Path, name: str, flag: str) -> None:
+def test_an_unmanaged_servers_files_are_read_from_its_configuration(
+    tmp_path: pathlib.Path, name: str, flag: str
+) -> None:
     (tmp_path / "data").mkdir()
     (tmp_path / "server.hcl").write_text(CONFIGURATIONS[name].replace("DATA", str(tmp_path / "data")))
     found = located(f"ExecStart={{ argv[]=/usr/bin/vault server {flag.format(tmp_path)} ; pid=0 }}", service="vault")
@@ -37,7 +46,9 @@ def test_an_unmanaged_servers_files_are_read_from_its_configuration(tmp_path: pa
     assert found.commands["stop"] == "systemctl stop vault"
 
 
-@pytest.mark.parametrize("text", ['storage "file" { path = "/" }', 'storage "raft" { path = "." }', 'storage "raft" { path = "/nowhere" }'])
+@pytest.mark.parametrize(
+    "text", ['storage "file" { path = "/" }', 'storage "raft" { path = "." }', 'storage "raft" { path = "/nowhere" }']
+)
 def test_a_doubtful_data_directory_is_not_guessed(tmp_path: pathlib.Path, text: str) -> None:
     (tmp_path / "server.hcl").write_text(text)
     command = f"vault server -config={tmp_path}/server.hcl"
@@ -52,7 +63,9 @@ def test_a_managed_servers_paths_follow_its_product(tmp_path: pathlib.Path) -> N
     assert (found.unit, found.data_dir) == ("openbao-two", "/var/lib/openbao/two")
     supervised = located(service_manager="process")
     assert supervised.unit == ""
-    assert supervised.commands["stop"].endswith("/opt/holdfast/current/libexec/supervise.py stop --run /run/holdfast/default")
+    assert supervised.commands["stop"].endswith(
+        "/opt/holdfast/current/libexec/supervise.py stop --run /run/holdfast/default"
+    )
 
 
 @pytest.mark.parametrize(
@@ -79,13 +92,20 @@ FILE = 'cluster_addr = "https://file:8201"\nstorage "raft" {\n path = "/file"\n 
         ("bao", "", "", ("template", "/file", "https://file:8201")),
         ("bao", "BAO_RAFT_NODE_ID=a VAULT_RAFT_PATH=/b", "", ("a", "/b", "https://file:8201")),
         ("bao", '"BAO_CLUSTER_ADDR=https://a:1" X="a b"', "", ("template", "/file", "https://a:1")),
-        ("bao", "BAO_RAFT_NODE_ID=unit", '# BAO_RAFT_PATH=/no\r\n BAO_RAFT_NODE_ID="a"\r\n', ("a", "/file", "https://file:8201")),
+        (
+            "bao",
+            "BAO_RAFT_NODE_ID=unit",
+            '# BAO_RAFT_PATH=/no\r\n BAO_RAFT_NODE_ID="a"\r\n',
+            ("a", "/file", "https://file:8201"),
+        ),
         ("bao", "BAO_RAFT_NODE_ID= VAULT_RAFT_NODE_ID=a", "", ("template", "/file", "https://file:8201")),
         ("bao", "", "BAO_RAFT_PATH=\nBAO_RAFT_NODE_ID=a\n", ("a", "/file", "https://file:8201")),
         ("vault", "BAO_RAFT_NODE_ID=a VAULT_RAFT_NODE_ID=b BAO_RAFT_PATH=/no", "", ("b", "/file", "https://file:8201")),
     ],
 )
-def test_the_environment_overrides_the_files(tmp_path: pathlib.Path, program: str, in_unit: str, in_file: str, expected: tuple) -> None:
+def test_the_environment_overrides_the_files(
+    tmp_path: pathlib.Path, program: str, in_unit: str, in_file: str, expected: tuple
+) -> None:
     (tmp_path / "server.hcl").write_text(FILE)
     (tmp_path / "env").write_text(in_file)
     shown = (
@@ -98,7 +118,9 @@ def test_the_environment_overrides_the_files(tmp_path: pathlib.Path, program: st
 
 def test_a_later_file_overrides_an_earlier_one(tmp_path: pathlib.Path) -> None:
     (tmp_path / "a.hcl").write_text(FILE)
-    (tmp_path / "b.json").write_text('{"cluster_addr": "later", "storage": {"raft": {"path": "/b"}}, "initialize": [{"first": {}}]}')
+    (tmp_path / "b.json").write_text(
+        '{"cluster_addr": "later", "storage": {"raft": {"path": "/b"}}, "initialize": [{"first": {}}]}'
+    )
     (tmp_path / "c.hcl").write_text('ui = true\nsecret "planted')
     found = located(f"bao server -config={tmp_path}", service="bao")
     assert (found.node_id, found.configured_data_dir, found.settings.value("cluster_addr")) == ("", "/b", "later")

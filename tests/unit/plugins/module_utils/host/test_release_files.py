@@ -40,27 +40,38 @@ def test_a_release_file_is_identified_and_extracted(
 @pytest.mark.parametrize(
     ("name", "files", "says"),
     [
-        ("release.tar.gz", {"bao": BAO}, "the name of {} does not say the version: rename the file to its original name"),
+        (
+            "release.tar.gz",
+            {"bao": BAO},
+            "the name of {} does not say the version: rename the file to its original name",
+        ),
         ("bao_2.6.3_Linux_x86_64.tar.gz", {"bao": BAO}, "{} holds a program bao that is not OpenBao 2.6.3"),
         ("vault_2.6.2_linux_amd64.zip", {"vault": BAO}, "{} holds a program vault that is not Vault 2.6.2"),
         ("bao_2.6.2_Darwin_arm64.tar.gz", {"bao": b"\xcf\xfa\xed\xfe" + BAO}, "{} holds no server for Linux"),
         ("other_1.0.0_linux.zip", {"consul": BAO}, "{} holds no server for Linux"),
     ],
 )
-def test_a_file_that_is_not_a_release_is_refused(tmp_path: pathlib.Path, name: str, files: dict[str, bytes], says: str) -> None:
+def test_a_file_that_is_not_a_release_is_refused(
+    tmp_path: pathlib.Path, name: str, files: dict[str, bytes], says: str
+) -> None:
     path = packed(tmp_path / name, files)
     with pytest.raises(RaftError) as refused:
         read(str(path))
     assert str(refused.value).startswith(says.format(path))
 
 
-@pytest.mark.parametrize("name", ["bao_2.6.2_Linux_x86_64.tar.gz", "openbao_2.6.2_linux_amd64.deb", "bao_2.6.2_linux_amd64.zip"])
+@pytest.mark.parametrize(
+    "name", ["bao_2.6.2_Linux_x86_64.tar.gz", "openbao_2.6.2_linux_amd64.deb", "bao_2.6.2_linux_amd64.zip"]
+)
 @pytest.mark.parametrize("damage", ["cut off", "another byte", "another file"])
 def test_a_damaged_file_is_refused(tmp_path: pathlib.Path, name: str, damage: str) -> None:
     path = packed(tmp_path / name, {"usr/bin/bao": BAO})
     whole = path.read_bytes()
     middle = len(whole) // 2
-    changed = {"cut off": whole[:middle], "another byte": whole[:middle] + bytes([whole[middle] ^ 1]) + whole[middle + 1 :]}
+    changed = {
+        "cut off": whole[:middle],
+        "another byte": whole[:middle] + bytes([whole[middle] ^ 1]) + whole[middle + 1 :],
+    }
     path.write_bytes(changed.get(damage, b"<html>not found</html>"))
     with pytest.raises(RaftError, match=r"is damaged, or is not a release file .*: fetch it again"):
         read(str(path))

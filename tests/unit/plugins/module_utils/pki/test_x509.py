@@ -45,7 +45,9 @@ def named(name: str) -> x509.Name:
 
 
 def signed(key: t.Any, name: str = "ca", **how: t.Any) -> t.Any:
-    builder = x509.CertificateBuilder(named(name), named(name), key.public_key(), 1, START, START + datetime.timedelta(days=1))
+    builder = x509.CertificateBuilder(
+        named(name), named(name), key.public_key(), 1, START, START + datetime.timedelta(days=1)
+    )
     return builder.sign(key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256(), **how)
 
 
@@ -86,11 +88,20 @@ def test_a_bundle_of_certificates_is_parsed(tls: pathlib.Path, monkeypatch: pyte
     assert pki_certificate.certificates_in(b"none") == []
 
 
-def test_an_outdated_cryptography_is_refused_before_any_write(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_outdated_cryptography_is_refused_before_any_write(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(cryptography, "__version__", "3.3.2")
-    place = {"path": str(tmp_path / "ca.pem"), "privatekey_path": str(tmp_path / "ca.key"), "usage": "ca", "common_name": "ca"}
+    place = {
+        "path": str(tmp_path / "ca.pem"),
+        "privatekey_path": str(tmp_path / "ca.key"),
+        "usage": "ca",
+        "common_name": "ca",
+    }
     for main, options in ((raft_certificate.main, place), (holdfast_pki.main, {"path": str(tmp_path / "pki")})):
-        with pytest.raises(ModuleFailed, match=r"cryptography is too old \(3\.3\.2 in .*pip install 'cryptography>=3\.4'"):
+        with pytest.raises(
+            ModuleFailed, match=r"cryptography is too old \(3\.3\.2 in .*pip install 'cryptography>=3\.4'"
+        ):
             run_module(main, options)
     assert list(tmp_path.iterdir()) == []
     for enough in ("3.4.8", "38.0.4", "42.0.0.dev1"):

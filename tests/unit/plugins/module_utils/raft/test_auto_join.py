@@ -31,10 +31,22 @@ def test_valid_expressions_are_parsed(text: str, found: dict[str, str]) -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        "", " ", "provider", "provider=", "=dns", "dns", 'provider="dns', "provider=dns k", "provider=dns k=", "provider=dns k=a=b",
-        "provider=dns k=a k=b", "host=a", 'provider=""', 'provider=dns k="a"b',
+        "",
+        " ",
+        "provider",
+        "provider=",
+        "=dns",
+        "dns",
+        'provider="dns',
+        "provider=dns k",
+        "provider=dns k=",
+        "provider=dns k=a=b",
+        "provider=dns k=a k=b",
+        "host=a",
+        'provider=""',
+        'provider=dns k="a"b',
     ],
-)  # fmt: skip
+)
 def test_invalid_expressions_are_refused(text: str) -> None:
     with pytest.raises(RaftError, match="auto_join"):
         settings_of(text)
@@ -88,7 +100,12 @@ def test_the_servers_providers_agree_on_which_keys_are_secret() -> None:
     declared: dict[str, bool] = {}
     for path in (ROOT / "node" / "src" / "holdfast" / "discovery").glob("*.py"):
         for node in ast.walk(ast.parse(path.read_text())):
-            if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name) and node.target.id == "keys" and node.value:
+            if (
+                isinstance(node, ast.AnnAssign)
+                and isinstance(node.target, ast.Name)
+                and node.target.id == "keys"
+                and node.value
+            ):
                 declared.update(ast.literal_eval(node.value))
     assert {"secret_access_key", "label_selector"} <= set(declared)
     assert {key: is_secret(key) for key in declared} == declared

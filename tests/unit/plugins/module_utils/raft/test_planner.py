@@ -18,7 +18,9 @@ IDS = [f"n{number}" for number in range(1, 8)]
 
 
 def server(node_id: str, role: str = "voter", healthy: bool = True, leader: bool = False) -> Server:
-    return Server(node_id, f"{node_id}:8201", role == "voter", leader, healthy or leader, permanent_non_voter=role == "non_voter")
+    return Server(
+        node_id, f"{node_id}:8201", role == "voter", leader, healthy or leader, permanent_non_voter=role == "non_voter"
+    )
 
 
 def view(*servers: Server) -> ClusterView:
@@ -31,7 +33,10 @@ def three(**healthy: bool) -> ClusterView:
 
 @st.composite
 def situations(draw: st.DrawFn) -> tuple[ClusterView, dict[str, str]]:
-    """Generate a cluster with a leader, and desired states for some servers. An unknown server may be requested as absent."""
+    """Generate a cluster with a leader, and desired states for some servers.
+
+    An unknown server may be requested as absent.
+    """
     count = draw(st.integers(1, 6))
     servers = [server("n1", leader=True)]
     for node_id in IDS[1:count]:
@@ -78,7 +83,9 @@ def test_a_plan_reaches_the_goal_and_never_loses_quorum(situation: tuple[Cluster
 
 @settings(max_examples=300)
 @given(situations())
-def test_replanning_after_an_interruption_gives_the_remaining_steps(situation: tuple[ClusterView, dict[str, str]]) -> None:
+def test_replanning_after_an_interruption_gives_the_remaining_steps(
+    situation: tuple[ClusterView, dict[str, str]],
+) -> None:
     seen, wanted = situation
     try:
         steps = plan(seen, wanted)
@@ -92,7 +99,9 @@ def test_replanning_after_an_interruption_gives_the_remaining_steps(situation: t
 
 @settings(max_examples=300)
 @given(situations(), st.data())
-def test_a_failure_in_the_middle_never_makes_a_step_unsafe(situation: tuple[ClusterView, dict[str, str]], data: st.DataObject) -> None:
+def test_a_failure_in_the_middle_never_makes_a_step_unsafe(
+    situation: tuple[ClusterView, dict[str, str]], data: st.DataObject
+) -> None:
     """If a server dies between steps, the next step is either refused or preserves the remaining quorum."""
     seen, wanted = situation
     for _turn in range(20):
@@ -122,7 +131,14 @@ def test_the_leader_leaves_last_after_leadership_moved() -> None:
 
 
 def test_dead_servers_are_removed_before_waiting_for_learners_and_removing_live_ones() -> None:
-    seen = view(server("n1", leader=True), server("n2"), server("n3", healthy=False), server("n4"), server("n5"), server("n6", "learner"))
+    seen = view(
+        server("n1", leader=True),
+        server("n2"),
+        server("n3", healthy=False),
+        server("n4"),
+        server("n5"),
+        server("n6", "learner"),
+    )
     steps = plan(seen, {"n2": "absent", "n3": "absent", "n6": "voter"})
     assert [str(step) for step in steps] == ["remove n3", "wait n6", "remove n2"]
 
@@ -138,7 +154,9 @@ def test_non_voters_leave_before_voters() -> None:
 
 
 def test_role_changes_are_planned() -> None:
-    seen = view(server("n1", leader=True), server("n2"), server("n3"), server("n4", "non_voter"), server("n5", "learner"))
+    seen = view(
+        server("n1", leader=True), server("n2"), server("n3"), server("n4", "non_voter"), server("n5", "learner")
+    )
     assert plan(seen, {"n4": "voter"}) == [Step("promote", "n4"), Step("wait", "n4")]
     assert plan(seen, {"n5": "voter"}) == [Step("wait", "n5")]
     assert plan(seen, {"n5": "non_voter"}) == [Step("demote", "n5")]

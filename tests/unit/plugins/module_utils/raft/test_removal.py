@@ -13,7 +13,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.removal import
 VIEW = ClusterView(
     tuple(
         Server(
-            f"sec-{n}", f"10.0.0.{n}:8201", True, leader=n == 1, healthy=n != 5, api_address=f"https://10.0.0.{n}:8200" if n != 5 else ""
+            f"sec-{n}",
+            f"10.0.0.{n}:8201",
+            True,
+            leader=n == 1,
+            healthy=n != 5,
+            api_address=f"https://10.0.0.{n}:8200" if n != 5 else "",
         )
         for n in range(1, 6)
     )
@@ -29,7 +34,17 @@ def host(name: str, number: int, node_id: str = "", other: bool = False) -> Host
 def answers(number: int, other: bool = False, **state: t.Any) -> dict[str, Node]:
     url = host("", number, other=other).url
     return {
-        url: Node(url, **{"initialized": True, "sealed": False, "storage_type": "raft", "cluster_id": "ours", "applied_index": 9, **state})
+        url: Node(
+            url,
+            **{
+                "initialized": True,
+                "sealed": False,
+                "storage_type": "raft",
+                "cluster_id": "ours",
+                "applied_index": 9,
+                **state,
+            },
+        )
     }
 
 
@@ -45,7 +60,13 @@ ROWS: dict[str, tuple[list[Host], list[Host], bool, dict[str, Node], list[str]]]
     "one that has left already": ([*SAME, *RENAMED[3:]], [host("sec-9", 9)], True, answers(9, removed=True), []),
     "one that was never there": ([*SAME, *RENAMED[3:]], [host("sec-9", 9)], True, answers(9, initialized=False), []),
     "one of another cluster": (SAME, [host("sec-9", 9)], True, {**answers(1), **answers(9, cluster_id="theirs")}, []),
-    "a new host that is not built yet": ([*SAME, host("sec-5", 5), host("new", 9)], [], False, answers(9, error="refused"), ["sec-4"]),
+    "a new host that is not built yet": (
+        [*SAME, host("sec-5", 5), host("new", 9)],
+        [],
+        False,
+        answers(9, error="refused"),
+        ["sec-4"],
+    ),
 }
 DOUBTFUL: dict[str, tuple[list[Host], list[Host], bool, dict[str, Node], str]] = {
     "a member under another name and address": (
@@ -55,7 +76,13 @@ DOUBTFUL: dict[str, tuple[list[Host], list[Host], bool, dict[str, Node], str]] =
         answers(4, other=True),
         "whether x of .*sec-4, sec-5",
     ),
-    "a silent one": ([*SAME, host("x", 5, other=True)], [], False, answers(5, other=True, error="timed out"), "whether x of"),
+    "a silent one": (
+        [*SAME, host("x", 5, other=True)],
+        [],
+        False,
+        answers(5, other=True, error="timed out"),
+        "whether x of",
+    ),
     "a dead one, when a member is dead": (
         [*SAME, host("x", 5, other=True)],
         [],
@@ -63,8 +90,20 @@ DOUBTFUL: dict[str, tuple[list[Host], list[Host], bool, dict[str, Node], str]] =
         answers(5, other=True, error="refused"),
         "whether x of",
     ),
-    "the one that is to go": (SAME, [host("x", 4, other=True)], True, {}, "whether x of the inventory is one of the members"),
-    "one that is to go and to stay": (SAME, [host("x", 2)], True, {}, "x and sec-2 of the inventory are the same member"),
+    "the one that is to go": (
+        SAME,
+        [host("x", 4, other=True)],
+        True,
+        {},
+        "whether x of the inventory is one of the members",
+    ),
+    "one that is to go and to stay": (
+        SAME,
+        [host("x", 2)],
+        True,
+        {},
+        "x and sec-2 of the inventory are the same member",
+    ),
 }
 
 
@@ -83,7 +122,9 @@ def test_an_uncertain_match_is_refused(name: str) -> None:
         raise AssertionError(leaving(VIEW, nodes, wanted, going, only).problem)
 
 
-@pytest.mark.parametrize(("product", "lingers"), [("OpenBao", True), ("Vault", False), ("holdfast", False), ("", False)])
+@pytest.mark.parametrize(
+    ("product", "lingers"), [("OpenBao", True), ("Vault", False), ("holdfast", False), ("", False)]
+)
 def test_removed_servers_that_keep_responding_are_reported(product: str, lingers: bool) -> None:
     found = leaving(VIEW, answers(4, product=product), SAME, [host("sec-4", 4)], True)
     assert found.answering == (("https://10.0.0.4:8200",) if lingers else ())

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the restart check: a table of situations, and the property that an allowed restart never loses the quorum."""
+"""Tests of the restart check: a table of situations, and the property that an allowed restart never loses the
+quorum.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,9 @@ IDS = ["n1", "n2", "n3", "n4", "n5"]
 
 
 def view(count: int, tolerance: int | None = 1, leader: str = "n1", **health: bool | None) -> ClusterView:
-    servers = [Server(i, f"{i}:8201", True, i == leader, health.get(i, True), permanent_non_voter=False) for i in IDS[:count]]
+    servers = [
+        Server(i, f"{i}:8201", True, i == leader, health.get(i, True), permanent_non_voter=False) for i in IDS[:count]
+    ]
     return ClusterView(tuple(servers), tolerance)
 
 
@@ -32,7 +36,8 @@ def up(count: int, **state: bool | None) -> dict[str, bool | None]:
     return {i: state.get(i, True) for i in IDS[:count]}
 
 
-CUT_OFF = view(5, tolerance=2).having(Server("n5", "n5:8201", True, healthy=False, behind=True))  # It still responds to requests.
+# It still responds to requests.
+CUT_OFF = view(5, tolerance=2).having(Server("n5", "n5:8201", True, healthy=False, behind=True))
 ALLOWED: dict[str, tuple[ClusterView | None, dict[str, bool | None], str, bool]] = {
     "one of three": (view(3), up(3), "n2", False),
     "the leader of three": (view(3), up(3), "n1", False),
@@ -43,7 +48,12 @@ ALLOWED: dict[str, tuple[ClusterView | None, dict[str, bool | None], str, bool]]
     "the only one": (view(1, tolerance=0), up(1), "n1", False),
     "the only one, sealed": (view(1, tolerance=0), up(1, n1=False), "n1", False),
     "the one of five that gets no log": (CUT_OFF, up(5), "n5", False),
-    "a non-voter, whatever the others are": (non_voter(view(3, tolerance=0, n3=False), "n2"), up(3, n3=None), "n2", False),
+    "a non-voter, whatever the others are": (
+        non_voter(view(3, tolerance=0, n3=False), "n2"),
+        up(3, n3=None),
+        "n2",
+        False,
+    ),
     "the only one of the inventory, answering nobody": (None, {"n1": None}, "n1", True),
 }
 REFUSED: dict[str, tuple[ClusterView | None, dict[str, bool | None], str, bool, str]] = {
@@ -54,21 +64,45 @@ REFUSED: dict[str, tuple[ClusterView | None, dict[str, bool | None], str, bool, 
     "membership unknown, and it is sealed, alone": (None, up(1, n1=False), "n1", True, "membership cannot be read"),
     "an empty membership": (ClusterView(()), up(3), "n2", False, "membership cannot be read"),
     "no leader": (view(3, leader=""), up(3), "n2", False, "membership cannot be read"),
-    "no member": (view(3), up(3), "n5", False, r"n5 is no member of this cluster, which has n1 \(n1:8201\), n2.*holdfast_node_id"),
+    "no member": (
+        view(3),
+        up(3),
+        "n5",
+        False,
+        r"n5 is no member of this cluster, which has n1 \(n1:8201\), n2.*holdfast_node_id",
+    ),
     "another one of five gets no log": (CUT_OFF, up(5), "n2", False, "n5 responds but does not receive the Raft log"),
     "another is sealed": (view(3), up(3, n3=False), "n2", False, "n3 is sealed"),
     "another does not respond": (view(3), up(3, n3=None), "n2", False, "n3 does not respond"),
     "another was never asked": (view(3), {"n1": True, "n2": True}, "n2", False, "n3 does not respond"),
     "another is not healthy": (view(3, tolerance=0, n3=False), up(3), "n2", False, "n3 is not healthy"),
-    "health unknown after an election": (view(3, tolerance=None, n2=None, n3=None), up(3), "n1", False, "not known to be healthy"),
+    "health unknown after an election": (
+        view(3, tolerance=None, n2=None, n3=None),
+        up(3),
+        "n1",
+        False,
+        "not known to be healthy",
+    ),
     "tolerance unknown": (view(3, tolerance=None), up(3), "n2", False, "failure tolerance"),
     "tolerance -1": (view(3, tolerance=-1), up(3), "n2", False, "failure tolerance"),
     "no tolerance": (view(3, tolerance=0), up(3), "n2", False, "failure tolerance"),
     "two of three sealed, a sealed one": (view(3), up(3, n2=False, n3=False), "n2", False, "1 of the 2 other voters"),
     "one of two, the other sealed": (view(2, tolerance=0), up(2, n1=False), "n2", False, "n1 is sealed"),
     "one of two, the other dead": (view(2, tolerance=0, n1=False), up(2, n1=None), "n2", False, "n1 does not respond"),
-    "one of four with one dead": (view(4, tolerance=0, n4=False), up(4, n4=None), "n2", False, "2 of the 3 other voters"),
-    "one of five with two sealed": (view(5, tolerance=2), up(5, n4=False, n5=False), "n2", False, "2 of the 4 other voters"),
+    "one of four with one dead": (
+        view(4, tolerance=0, n4=False),
+        up(4, n4=None),
+        "n2",
+        False,
+        "2 of the 3 other voters",
+    ),
+    "one of five with two sealed": (
+        view(5, tolerance=2),
+        up(5, n4=False, n5=False),
+        "n2",
+        False,
+        "2 of the 4 other voters",
+    ),
 }
 
 

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Model-based tests that a build never loses an existing quorum and always finishes.
 
-Clusters have up to seven servers, which may be stopped, sealed, empty or outdated. Builds are interrupted at any step and run again. The
-model follows the order of the build playbook, and validates each step with the same functions as the modules.
+Clusters have up to seven servers, which may be stopped, sealed, empty or outdated. Builds are interrupted at any step
+and run again. The model follows the order of the build playbook, and validates each step with the same functions as the
+modules.
 """
 
 from __future__ import annotations
@@ -22,7 +23,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check 
 
 @dataclasses.dataclass
 class Machine:
-    """An inventory host. An empty host is not a member. A lost host does not respond and is excluded from the run (--limit)."""
+    """An inventory host.
+
+    An empty host is not a member. A lost host does not respond and is excluded from the run (--limit).
+    """
 
     empty: bool
     running: bool
@@ -67,7 +71,9 @@ class World:
 
     def hosts(self) -> list[preflight.Host]:
         return [
-            preflight.Host(name, name, f"https://{name}:8200", False, True, m.running, not m.empty, m.running and m.outdated)
+            preflight.Host(
+                name, name, f"https://{name}:8200", False, True, m.running, not m.empty, m.running and m.outdated
+            )
             if not m.lost
             else preflight.Host(name, name, f"https://{name}:8200")
             for name, m in self.machines.items()
@@ -77,12 +83,22 @@ class World:
         found = {}
         for name, m in self.machines.items():
             url = f"https://{name}:8200"
-            answer = Node(url, initialized=not m.empty, sealed=m.sealed or m.empty, seal_type="shamir", threshold=3, storage_type="raft")
+            answer = Node(
+                url,
+                initialized=not m.empty,
+                sealed=m.sealed or m.empty,
+                seal_type="shamir",
+                threshold=3,
+                storage_type="raft",
+            )
             found[url] = answer if m.answers else Node(url, error="refused")
         return found
 
     def build(self) -> t.Iterator[str]:
-        """Yield the steps of a run. Raise Refused before the first step, or where the restart check would never pass."""
+        """Yield the steps of a run.
+
+        Raise Refused before the first step, or where the restart check would never pass.
+        """
         hosts, sight = self.hosts(), self.sight()
         work = preflight.work_of(hosts, self.nodes())
         preflight.check_identities(hosts, self.nodes(), sight)
@@ -142,7 +158,8 @@ def test_a_build_interrupted_at_any_step_finishes_on_a_rerun(machines: list[Mach
     world = World(machines)
     for steps in cuts:
         run(world, steps)
-    for _run in range(2):  # If a run is interrupted after a stop, the next run starts that server without restarting it.
+    # If a run is interrupted after a stop, the next run starts that server without restarting it.
+    for _run in range(2):
         run(world, 1000)
     assert run(world, 1000) == 0, "nothing is left to do"
     assert all(machine.serves and not machine.outdated for machine in world.machines.values())
@@ -152,7 +169,9 @@ def test_a_build_interrupted_at_any_step_finishes_on_a_rerun(machines: list[Mach
 
 @settings(max_examples=1500)
 @given(MACHINES, st.sets(st.integers(0, 6), min_size=1), st.lists(st.integers(1, 12), max_size=4))
-def test_a_build_without_the_lost_hosts_never_loses_the_quorum(machines: list[Machine], lost: set[int], cuts: list[int]) -> None:
+def test_a_build_without_the_lost_hosts_never_loses_the_quorum(
+    machines: list[Machine], lost: set[int], cuts: list[int]
+) -> None:
     """Such a build may be refused. A refusal before the first step changes nothing."""
     world = World([dataclasses.replace(machine, lost=number in lost) for number, machine in enumerate(machines)])
     if all(machine.empty for machine in machines):

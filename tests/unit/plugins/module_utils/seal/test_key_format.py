@@ -27,25 +27,38 @@ def b64(keys: list[bytes]) -> list[str]:
 
 def cli(keys: list[bytes], threshold: int) -> dict[str, t.Any]:
     hexadecimal = [key.hex() for key in keys]
-    counts = {"unseal_shares": len(keys), "unseal_threshold": threshold, "recovery_keys_b64": [], "recovery_keys_shares": 0}
+    counts = {
+        "unseal_shares": len(keys),
+        "unseal_threshold": threshold,
+        "recovery_keys_b64": [],
+        "recovery_keys_shares": 0,
+    }
     return {"unseal_keys_b64": b64(keys), "unseal_keys_hex": hexadecimal, **counts, "root_token": "s.token"}
 
 
 def recovery(keys: list[bytes], threshold: int) -> dict[str, t.Any]:
-    counts = {"recovery_keys_shares": len(keys), "recovery_keys_threshold": threshold, "unseal_shares": 1, "unseal_threshold": 1}
+    counts = {
+        "recovery_keys_shares": len(keys),
+        "recovery_keys_threshold": threshold,
+        "unseal_shares": 1,
+        "unseal_threshold": 1,
+    }
     return {"unseal_keys_b64": [], "recovery_keys_b64": b64(keys), **counts, "note": "Jürgen"}
 
 
 def printed(keys: list[bytes], threshold: int, start: str = "", end: str = "") -> str:
     lines = "".join(f"{start}Unseal Key {number}: {key}{end}\n" for number, key in enumerate(b64(keys), 1))
     return (
-        f"{lines}\nInitial Root Token: s.token\n\nVault initialized with {len(keys)} key shares and a key threshold of {threshold}. You "
-        f"must supply at least {threshold} of these keys.\nKeep copies in at least 9 places.\n"
+        f"{lines}\nInitial Root Token: s.token\n\n"
+        f"Vault initialized with {len(keys)} key shares and a key threshold of {threshold}. You must supply at least "
+        f"{threshold} of these keys.\nKeep copies in at least 9 places.\n"
     )
 
 
 FORMATS: dict[str, Format] = {
-    "api": lambda keys, _threshold: json.dumps({"keys": [key.hex() for key in keys], "keys_base64": b64(keys)}, separators=(",", ":")),
+    "api": lambda keys, _threshold: json.dumps(
+        {"keys": [key.hex() for key in keys], "keys_base64": b64(keys)}, separators=(",", ":")
+    ),
     "json": lambda keys, threshold: json.dumps(cli(keys, threshold), indent=2) + "\n",
     "json on one line": lambda keys, threshold: json.dumps(cli(keys, threshold)),
     "json with tabs": lambda keys, threshold: json.dumps(recovery(keys, threshold), indent="\t", ensure_ascii=False),
@@ -55,7 +68,9 @@ FORMATS: dict[str, Format] = {
     "printed": printed,
     "printed in colour": lambda keys, threshold: printed(keys, threshold, "\x1b[0m", "\x1b[0m"),
     "lines": lambda keys, _threshold: "# production\n" + "".join(f"{key.hex().upper()}\n" for key in keys),
-    "shell": lambda keys, _threshold: "".join(f'export KEY_{n}="{key}"\n' for n, key in enumerate(b64(keys), 1)) + "TOKEN=s.token\n",
+    "shell": lambda keys, _threshold: (
+        "".join(f'export KEY_{n}="{key}"\n' for n, key in enumerate(b64(keys), 1)) + "TOKEN=s.token\n"
+    ),
     "shell without quotes": lambda keys, _threshold: "".join(f"KEY{n}={key}\n" for n, key in enumerate(b64(keys), 1)),
 }
 SAVED: dict[str, t.Callable[[str], bytes]] = {
@@ -75,7 +90,8 @@ def test_the_updated_file_matches_one_written_for_the_new_keys(text: Format, sav
 
 
 @pytest.mark.parametrize(
-    "template", ["Eva {}\nTom {}\nAnn {}\n", "{} # Eva\n{} # Tom\n", "{}\nin the safe\n{}\n", "KEY={}\n", "Eva: {}\nTom: {}\n"]
+    "template",
+    ["Eva {}\nTom {}\nAnn {}\n", "{} # Eva\n{} # Tom\n", "{}\nin the safe\n{}\n", "KEY={}\n", "Eva: {}\nTom: {}\n"],
 )
 def test_notes_allow_only_the_same_number_of_shares(template: str) -> None:
     count = template.count("{}")

@@ -62,7 +62,8 @@ KEPT = {
     "numbered like comments": "keys:\n{}\n#2 {}\n#3 {}".format(*SHARES),
     "with commas": ", ".join(SHARES),
     "variables of a shell": "".join(f"export VAULT_UNSEAL_KEY_{n}='{key}'\n" for n, key in enumerate(SHARES, 1)),
-    "notes": "# the shares of production/europe/west, 2026\n" + "".join(f"{n}. {key}\n" for n, key in enumerate(SHARES, 1)),
+    "notes": "# the shares of production/europe/west, 2026\n"
+    + "".join(f"{n}. {key}\n" for n, key in enumerate(SHARES, 1)),
     "numbered": "".join(f"Key {n}: {key}\n" for n, key in enumerate(SHARES, 1)),
     "YAML": "unseal_keys_b64:\n" + "".join(f"- {key}\n" for key in SHARES),
     "in hexadecimal": "\n".join(base64.b64decode(key).hex().upper() for key in SHARES),
@@ -86,7 +87,10 @@ EDITED = {
     "notes": f"Unseal Key 1: {A} (safe A)\nUnseal Key 2: {B}\nUnseal Key 3: {C}, Eva # away{TOKEN_LINE}",
     "other labels": f"- Unseal Key 1 (Ann): `{A}`\nunseal key 2: {B}\nEva: {C}{TOKEN_LINE}",
     "wrapped": f"Unseal Key 1:\n{A}\nUnseal Key 2:\n{B}\nUnseal Key 3:\n{C}{TOKEN_LINE}",
-    "a fingerprint": f"Unseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\nUnseal Key 4: with Bob, PGP {'4F2A' * 10}{TOKEN_LINE}",
+    "a fingerprint": (
+        f"Unseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\n"
+        f"Unseal Key 4: with Bob, PGP {'4F2A' * 10}{TOKEN_LINE}"
+    ),
     "one handed out": f"Unseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\nUnseal Key 4: with Bob{TOKEN_LINE}",
     "kubectl": f'{KUBECTL}{{"level": "info"}}\n{INIT_JSON}\nConnection closed.\n',
     "YAML": f"{KUBECTL}recovery_keys_b64: []\nroot_token: s.root\nunseal_keys_b64:\n- {A} # Ann\n- '{B}'\n- {C}\n"
@@ -160,7 +164,10 @@ def test_a_token_is_read_in_common_formats(text: str) -> None:
 def test_keys_are_read_from_a_command() -> None:
     assert from_command(["/bin/echo", "a"]) == b"a read"
     assert from_command(["/bin/true"]) is None
-    for argv, text in ((["/bin/false"], "/bin/false read failed with status 1"), (["/no/such"], "/no/such read failed: No such file")):
+    for argv, text in (
+        (["/bin/false"], "/bin/false read failed with status 1"),
+        (["/no/such"], "/no/such read failed: No such file"),
+    ):
         with pytest.raises(KeyStoreError, match=text):
             from_command(argv)
 

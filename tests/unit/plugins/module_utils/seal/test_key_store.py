@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the key stores. A store is verified before initialisation, never overwrites keys and is private to its owner."""
+"""Tests of the key stores.
+
+A store is verified before initialisation, never overwrites keys and is private to its owner.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,9 @@ def test_the_file_store_writes_a_private_file(tmp_path: pathlib.Path) -> None:
     assert stat.S_IMODE((path.parent / "init.json.lock").stat().st_mode) == 0o600
 
 
-def test_keys_are_recovered_after_a_kill_following_the_write(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_keys_are_recovered_after_a_kill_following_the_write(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     path = tmp_path / "init.json"
     custody = FileKeyStore(str(path))
     custody.prepare()
@@ -171,7 +176,9 @@ def test_refused_inside_an_execution_environment(tmp_path: pathlib.Path, monkeyp
 def vault(tmp_path: pathlib.Path) -> list[str]:
     """Provide a key store command that saves its input in a file."""
     script = tmp_path / "keeper"
-    script.write_text(f'#!/bin/sh\ncase "$1" in store) cat > {tmp_path}/kept;; read) cat {tmp_path}/kept 2>/dev/null; true;; esac\n')
+    script.write_text(
+        f'#!/bin/sh\ncase "$1" in store) cat > {tmp_path}/kept;; read) cat {tmp_path}/kept 2>/dev/null; true;; esac\n'
+    )
     script.chmod(0o700)
     return [str(script)]
 
@@ -191,7 +198,11 @@ def test_a_failed_command_is_retried(vault: list[str], tmp_path: pathlib.Path, m
     custody = CommandKeyStore(vault)
     custody.prepare()
     script = pathlib.Path(vault[0])
-    script.write_text(script.read_text().replace("store) ", f"store) test -e {tmp_path}/once || {{ touch {tmp_path}/once; exit 1; }}; "))
+    script.write_text(
+        script.read_text().replace(
+            "store) ", f"store) test -e {tmp_path}/once || {{ touch {tmp_path}/once; exit 1; }}; "
+        )
+    )
     custody.keep(ANSWER)
     assert custody.read() == ANSWER
 

@@ -15,17 +15,28 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 BINARY = bytes([0x98, 0x33]) + bytes(range(200))
 TEXT = base64.b64encode(BINARY).decode()
 ARMOURED = "\n".join(
-    ["-----BEGIN PGP PUBLIC KEY BLOCK-----", "Comment: ann", "", *textwrap.wrap(TEXT, 64), "=aBcD", "-----END PGP PUBLIC KEY BLOCK-----"]
+    [
+        "-----BEGIN PGP PUBLIC KEY BLOCK-----",
+        "Comment: ann",
+        "",
+        *textwrap.wrap(TEXT, 64),
+        "=aBcD",
+        "-----END PGP PUBLIC KEY BLOCK-----",
+    ]
 )
 
 
-@pytest.mark.parametrize("content", [BINARY, TEXT.encode() + b"\n", ARMOURED.encode(), ARMOURED.replace("\n", "\r\n").encode()])
+@pytest.mark.parametrize(
+    "content", [BINARY, TEXT.encode() + b"\n", ARMOURED.encode(), ARMOURED.replace("\n", "\r\n").encode()]
+)
 def test_a_public_key_is_read(tmp_path: pathlib.Path, content: bytes) -> None:
     (tmp_path / "ann.asc").write_bytes(content)
     assert pgp.public_key(str(tmp_path / "ann.asc")) == TEXT
 
 
-@pytest.mark.parametrize("content", [b"", b"ann", b"ssh-ed25519 AAAAC3 ann", ARMOURED.replace("PUBLIC KEY BLOCK", "MESSAGE").encode()])
+@pytest.mark.parametrize(
+    "content", [b"", b"ann", b"ssh-ed25519 AAAAC3 ann", ARMOURED.replace("PUBLIC KEY BLOCK", "MESSAGE").encode()]
+)
 def test_an_invalid_public_key_is_refused(tmp_path: pathlib.Path, content: bytes) -> None:
     (tmp_path / "ann.asc").write_bytes(content)
     with pytest.raises(KeyStoreError, match=r"ann\.asc is not a public PGP key: write one with gpg --export"):

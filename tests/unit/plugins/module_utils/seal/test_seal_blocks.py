@@ -23,7 +23,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import 
 
 OLD, NEW = "a1" * 32, "b2" * 32
 TRANSIT = {"address": "https://other:8200", "token": "s.secret", "mount_path": "transit", "key_name": "unseal"}
-KNOWN, TYPE_ONLY, UNKNOWN, SHAMIR = Protection("static", "old"), Protection("static"), Protection(), Protection("shamir")
+KNOWN, TYPE_ONLY, UNKNOWN, SHAMIR = (
+    Protection("static", "old"),
+    Protection("static"),
+    Protection(),
+    Protection("shamir"),
+)
 
 
 def blocks(seal: dict[str, t.Any]) -> Blocks:
@@ -65,8 +70,20 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
         (BOTH, PRESENT, UNKNOWN, False, "protected by the seal key new"),
         (BOTH, PRESENT, KNOWN, False, ""),
         (PRESENT, static("other", OLD), KNOWN, False, "Set current_key_id: 'old'"),
-        ({"transit": TRANSIT}, {"transit": {**TRANSIT, "token": "s.next", "mount_path": "moved"}}, Protection("transit"), False, ""),
-        ({"transit": TRANSIT}, {"transit": {**TRANSIT, "key_name": "next"}}, Protection("transit", "v1"), False, "transit key unseal"),
+        (
+            {"transit": TRANSIT},
+            {"transit": {**TRANSIT, "token": "s.next", "mount_path": "moved"}},
+            Protection("transit"),
+            False,
+            "",
+        ),
+        (
+            {"transit": TRANSIT},
+            {"transit": {**TRANSIT, "key_name": "next"}},
+            Protection("transit", "v1"),
+            False,
+            "transit key unseal",
+        ),
         ({"transit": TRANSIT}, {"transit": {**TRANSIT, "key_name": "next"}}, Protection("transit", "v1"), True, ""),
         ({"transit": TRANSIT}, {}, Protection("transit"), False, "Put transit back"),
     ],
@@ -92,7 +109,9 @@ def test_unsafe_seal_changes_are_reported(
 )
 def test_a_rollback_keeps_an_added_key(old: dict[str, t.Any], new: dict[str, t.Any], keeps_new: bool) -> None:
     before, after = (protected({"seal": json.dumps(seal), "audit": ""}, HOLDFAST) for seal in (old, new))
-    assert for_rollback(f"ui = false\n{before}", f"ui = true\n{after}") == f"ui = false\n{after if keeps_new else before}"
+    assert (
+        for_rollback(f"ui = false\n{before}", f"ui = true\n{after}") == f"ui = false\n{after if keeps_new else before}"
+    )
 
 
 def test_a_description_has_no_secret() -> None:
@@ -107,21 +126,40 @@ def test_a_description_has_no_secret() -> None:
         ({"transit": {**TRANSIT, "mount_path": ""}}, ["BAO_TRANSIT_SEAL_TOKEN"], True, ["transit.mount_path"]),
         ({"transit": None}, [], True, ["transit.address", "transit.mount_path", "transit.key_name"]),
         ({"transit": None}, [], False, ["transit.mount_path", "transit.key_name"]),
-        ({"transit": {}}, ["VAULT_ADDR", "BAO_TOKEN", "TRANSIT_WRAPPER_MOUNT_PATH", "VAULT_TRANSIT_SEAL_KEY_NAME"], True, []),
+        (
+            {"transit": {}},
+            ["VAULT_ADDR", "BAO_TOKEN", "TRANSIT_WRAPPER_MOUNT_PATH", "VAULT_TRANSIT_SEAL_KEY_NAME"],
+            True,
+            [],
+        ),
         ({"awskms": {"region": "eu-west-1"}}, [], False, ["awskms.kms_key_id"]),
         ({"awskms": {}}, ["AWS_ACCESS_KEY_ID"], False, ["awskms.kms_key_id"]),
         ({"awskms": {}}, ["VAULT_AWSKMS_SEAL_KEY_ID"], False, []),
-        ({"static": {"current_key": NEW, "previous_key": OLD}}, [], True, ["static.current_key_id", "static.previous_key_id"]),
+        (
+            {"static": {"current_key": NEW, "previous_key": OLD}},
+            [],
+            True,
+            ["static.current_key_id", "static.previous_key_id"],
+        ),
         ({"gcpckms": {}}, [], False, []),
     ],
 )
-def test_missing_seal_settings_are_listed(seal: dict[str, t.Any], variables: list[str], is_holdfast: bool, missing: list[str]) -> None:
+def test_missing_seal_settings_are_listed(
+    seal: dict[str, t.Any], variables: list[str], is_holdfast: bool, missing: list[str]
+) -> None:
     assert missing_settings(seal, variables, is_holdfast) == missing
 
 
 @pytest.mark.parametrize(
     ("settings", "variables", "elsewhere"),
-    [(["ui"], ["BAO_TOKEN"], False), (["seal"], [], True), ([], ["VAULT_SEAL_TYPE"], True), ([], ["BAO_STATIC_SEAL_CURRENT_KEY"], True)],
+    [
+        (["ui"], ["BAO_TOKEN"], False),
+        (["seal"], [], True),
+        ([], ["VAULT_SEAL_TYPE"], True),
+        ([], ["BAO_STATIC_SEAL_CURRENT_KEY"], True),
+    ],
 )
-def test_a_seal_configured_outside_the_seal_option_is_detected(settings: list[str], variables: list[str], elsewhere: bool) -> None:
+def test_a_seal_configured_outside_the_seal_option_is_detected(
+    settings: list[str], variables: list[str], elsewhere: bool
+) -> None:
     assert is_set_elsewhere(settings, variables) == elsewhere

@@ -66,16 +66,21 @@ def test_checksums_may_be_in_any_order(tmp_path: pathlib.Path) -> None:
     [
         gzip.compress,
         lambda data: gzip.compress(gzip.compress(data)),
-        pytest.param(bz2.compress, marks=pytest.mark.skipif(not shutil.which("bzip2"), reason="bzip2 is not installed")),
         pytest.param(
-            lambda data: gzip.compress(lzma.compress(data)), marks=pytest.mark.skipif(not shutil.which("xz"), reason="xz is not installed")
+            bz2.compress, marks=pytest.mark.skipif(not shutil.which("bzip2"), reason="bzip2 is not installed")
+        ),
+        pytest.param(
+            lambda data: gzip.compress(lzma.compress(data)),
+            marks=pytest.mark.skipif(not shutil.which("xz"), reason="xz is not installed"),
         ),
         base64.b64encode,
         gzip.decompress,
     ],
     ids=["gzip", "gzip twice", "bzip2", "xz, gzip", "base64", "unpacked"],
 )
-def test_a_recompressed_or_decompressed_snapshot_is_reported(tmp_path: pathlib.Path, change: t.Callable[[bytes], bytes]) -> None:
+def test_a_recompressed_or_decompressed_snapshot_is_reported(
+    tmp_path: pathlib.Path, change: t.Callable[[bytes], bytes]
+) -> None:
     """The error includes the command that repairs the file."""
     path = tmp_path / "a b.snap"
     path.write_bytes(change(REAL.read_bytes()))
@@ -86,7 +91,9 @@ def test_a_recompressed_or_decompressed_snapshot_is_reported(tmp_path: pathlib.P
 
 
 @pytest.mark.parametrize(
-    "change", [gzip.compress, lambda data: gzip.compress(gzip.compress(data)), gzip.decompress], ids=["gzip", "gzip twice", "unpacked"]
+    "change",
+    [gzip.compress, lambda data: gzip.compress(gzip.compress(data)), gzip.decompress],
+    ids=["gzip", "gzip twice", "unpacked"],
 )
 def test_gzip_changes_in_transit_are_undone(tmp_path: pathlib.Path, change: t.Callable[[bytes], bytes]) -> None:
     path = tmp_path / "a.snap"
@@ -96,7 +103,9 @@ def test_gzip_changes_in_transit_are_undone(tmp_path: pathlib.Path, change: t.Ca
     assert list(tmp_path.iterdir()) == [path]
 
 
-@pytest.mark.parametrize("content", [REAL.read_bytes(), b"", b"no snapshot", gzip.compress(gzip.compress(b"0" * 10**8))[:5000]])
+@pytest.mark.parametrize(
+    "content", [REAL.read_bytes(), b"", b"no snapshot", gzip.compress(gzip.compress(b"0" * 10**8))[:5000]]
+)
 def test_any_other_file_is_read_as_it_is(tmp_path: pathlib.Path, content: bytes) -> None:
     path = tmp_path / "a.snap"
     path.write_bytes(content)
@@ -114,7 +123,9 @@ def test_a_repacked_archive_with_other_member_names_is_refused(tmp_path: pathlib
 def test_a_snapshot_inside_another_archive_is_refused(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "backup.tgz"
     path.write_bytes(packed({"monday.snap": REAL.read_bytes()}))
-    with pytest.raises(ArchiveError, match=r"unexpected member 'monday.snap'. If that member is the snapshot, unpack it: tar -xf "):
+    with pytest.raises(
+        ArchiveError, match=r"unexpected member 'monday.snap'. If that member is the snapshot, unpack it: tar -xf "
+    ):
         check(str(path))
 
 
@@ -161,7 +172,9 @@ def test_unexpected_archive_contents_are_refused(tmp_path: pathlib.Path) -> None
         check(str(path))
 
 
-@pytest.mark.parametrize("content", [b"", b"garbage", gzip.compress(b"no tar")], ids=["empty", "garbage", "gzip of no tar"])
+@pytest.mark.parametrize(
+    "content", [b"", b"garbage", gzip.compress(b"no tar")], ids=["empty", "garbage", "gzip of no tar"]
+)
 def test_a_file_that_is_not_an_archive_is_refused(tmp_path: pathlib.Path, content: bytes) -> None:
     path = tmp_path / "none.snap"
     path.write_bytes(content)

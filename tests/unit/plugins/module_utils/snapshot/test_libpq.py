@@ -28,13 +28,21 @@ FINE = [
 
 @pytest.mark.parametrize("url", FINE)
 def test_urls_are_parsed_as_libpq_does(url: str) -> None:
-    names = {option.keyword.decode(): (option.envvar or b"").decode() for option in psycopg_conninfo.pq.Conninfo.get_defaults()}
+    names = {
+        option.keyword.decode(): (option.envvar or b"").decode()
+        for option in psycopg_conninfo.pq.Conninfo.get_defaults()
+    }
     expected = {names[name]: str(value) for name, value in psycopg_conninfo.conninfo_to_dict(url).items()}
-    assert {name: value for name, value in libpq.environment_of(url).items() if value} == {k: v for k, v in expected.items() if v}
+    assert {name: value for name, value in libpq.environment_of(url).items() if value} == {
+        k: v for k, v in expected.items() if v
+    }
 
 
 def test_variable_names_match_libpq() -> None:
-    known = {option.keyword.decode(): (option.envvar or b"").decode() for option in psycopg_conninfo.pq.Conninfo.get_defaults()}
+    known = {
+        option.keyword.decode(): (option.envvar or b"").decode()
+        for option in psycopg_conninfo.pq.Conninfo.get_defaults()
+    }
     for name in (*libpq._KNOWN, *libpq._NAMES):
         assert known.get(name, libpq.variable(name)) == libpq.variable(name)
 

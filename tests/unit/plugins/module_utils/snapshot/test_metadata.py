@@ -52,7 +52,9 @@ def test_any_three_real_shares_open_it(state: bytes) -> None:
     contents = read(state)
     for chosen in itertools.combinations(SHARES, 3):
         assert len(contents.prove(chosen)) == 3
-        assert contents.prove([base64.b64encode(bytes.fromhex(share)).decode() for share in chosen]) == contents.prove(chosen)
+        assert contents.prove([base64.b64encode(bytes.fromhex(share)).decode() for share in chosen]) == contents.prove(
+            chosen
+        )
 
 
 def test_other_shares_do_not_open_it(state: bytes) -> None:

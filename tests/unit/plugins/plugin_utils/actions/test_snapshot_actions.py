@@ -13,7 +13,12 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.modules.raft_drill import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import drill, migration, snapshot_fetch, snapshot_job
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import (
+    drill,
+    migration,
+    snapshot_fetch,
+    snapshot_job,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 SCHEDULE = {"to": "/backups", "environment": {"RCLONE_S3_SECRET_ACCESS_KEY": "hunter2"}}

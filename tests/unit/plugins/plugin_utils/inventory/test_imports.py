@@ -43,7 +43,12 @@ def write(directory, files):
         (["site.yml"], [{**BUILD, "when": "wanted"}], ["."], False),
         (["site.yml"], [{**BUILD, "tags": "vault"}], ["."], False),
         (["site.yml"], [{"import_playbook": "{{ name }}"}], ["."], False),
-        (["site.yml"], [{"import_playbook": "vault/main.yml"}, {"import_playbook": "web/main.yml"}], ["vault", "."], False),
+        (
+            ["site.yml"],
+            [{"import_playbook": "vault/main.yml"}, {"import_playbook": "web/main.yml"}],
+            ["vault", "."],
+            False,
+        ),
         (["web/main.yml", "vault/main.yml"], [], ["vault"], False),
     ],
 )
@@ -80,7 +85,10 @@ def search(directory, files, import_variables):
         ({"host_vars/n2.json": SEVEN}, "holdfast_secret_shares in ./host_vars/n2.json", True),
         ({"group_vars/all.yml": SEVEN, "inventory/group_vars/all.yml": NINE}, "holdfast_secret_shares in", True),
         (
-            {"group_vars/all.yml": {"devices": [1]}, "inventory/group_vars/all.yml": {"holdfast_audit": "{{ devices | default([]) }}"}},
+            {
+                "group_vars/all.yml": {"devices": [1]},
+                "inventory/group_vars/all.yml": {"holdfast_audit": "{{ devices | default([]) }}"},
+            },
             "devices in",
             True,
         ),

@@ -10,7 +10,11 @@ import pytest
 from ansible.errors import AnsibleFilterError
 
 from ansible_collections.holdfast.raft.plugins.filter.cluster import conflicts, members
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import local_defaults, loopback_endpoint, without_role_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import (
+    local_defaults,
+    loopback_endpoint,
+    without_role_defaults,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import role_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import known
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
@@ -45,21 +49,33 @@ def test_an_explicit_variable_wins_unless_it_is_empty(value: object, wins: bool)
         ({"api_addr": "https://127.0.0.1:8210"}, None, "127.0.0.1:8210", "127.0.0.1:8211"),
         ({"api_addr": "localhost"}, None, "127.0.0.1:8200", "127.0.0.1:8201"),
         ({"api_addr": "https://[::1]:9000"}, None, "[::1]:9000", "[::1]:9001"),
-        ({"api_addr": "127.0.0.1:9000", "cluster_addr": "https://127.0.0.2:7000"}, None, "127.0.0.1:9000", "127.0.0.2:7000"),
+        (
+            {"api_addr": "127.0.0.1:9000", "cluster_addr": "https://127.0.0.2:7000"},
+            None,
+            "127.0.0.1:9000",
+            "127.0.0.2:7000",
+        ),
         ({"listen_address": "0.0.0.0:9000"}, "https://127.0.0.1:9000", None, "127.0.0.1:9001"),
     ],
 )
-def test_the_other_addresses_follow_an_explicit_one(given: dict[str, str], api: str, listen: str, cluster_listen: str) -> None:
+def test_the_other_addresses_follow_an_explicit_one(
+    given: dict[str, str], api: str, listen: str, cluster_listen: str
+) -> None:
     found = local_defaults("n1", {**LOCAL, **{f"holdfast_node_{name}": value for name, value in given.items()}})
     names = ("api_addr", "listen_address", "cluster_listen_address")
     assert [found.get(f"holdfast_node_{name}") for name in names] == [api, listen, cluster_listen]
 
 
 def test_a_thousand_clusters_share_no_address() -> None:
-    assert len({loopback_endpoint(f"/srv/{number}", host) for number in range(1000) for host in ("n1", "n2", "n3")}) == 3000
+    assert (
+        len({loopback_endpoint(f"/srv/{number}", host) for number in range(1000) for host in ("n1", "n2", "n3")})
+        == 3000
+    )
 
 
-def test_an_address_depends_on_neither_the_other_hosts_nor_the_spelling_of_the_directory(tmp_path: pathlib.Path) -> None:
+def test_an_address_depends_on_neither_the_other_hosts_nor_the_spelling_of_the_directory(
+    tmp_path: pathlib.Path,
+) -> None:
     (tmp_path / "link").symlink_to("real")
     three = {host: {**LOCAL, "holdfast_local_dir": f"{tmp_path}/real"} for host in ("n1", "n2", "n3")}
     alone = {"n3": {**LOCAL, "holdfast_local_dir": f"{tmp_path}/link/"}}
@@ -76,8 +92,18 @@ def test_a_value_that_is_not_a_directory_is_refused(value: object) -> None:
 
 def test_a_default_of_the_role_is_not_explicit_unless_the_inventory_repeats_it() -> None:
     inventory = {"holdfast_node_become": True}
-    task = {**role_defaults(), "holdfast_node_log_dir": "/logs", "inventory_hostname": "n1", "hostvars": {"n1": inventory}}
-    assert set(without_role_defaults(task)) == {"holdfast_node_become", "holdfast_node_log_dir", "inventory_hostname", "hostvars"}
+    task = {
+        **role_defaults(),
+        "holdfast_node_log_dir": "/logs",
+        "inventory_hostname": "n1",
+        "hostvars": {"n1": inventory},
+    }
+    assert set(without_role_defaults(task)) == {
+        "holdfast_node_become",
+        "holdfast_node_log_dir",
+        "inventory_hostname",
+        "hostvars",
+    }
 
 
 @pytest.mark.parametrize("missing", sorted(LOCAL))

@@ -19,10 +19,18 @@ pytestmark = pytest.mark.slow
     ("playbook", "variables", "reason"),
     [
         ("rekey", {"holdfast_shares_command": ["{{ program }}"]}, "it needs program, which is undefined"),
-        ("build", {"holdfast_seal": {"transit": {"token": "planted", "address": "{{ nested.address }}"}}}, "it needs address, which"),
+        (
+            "build",
+            {"holdfast_seal": {"transit": {"token": "planted", "address": "{{ nested.address }}"}}},
+            "it needs address, which",
+        ),
         ("build", {"holdfast_environment": {"A": "planted {{ 1 | no_such_filter }}"}}, "cannot be templated"),
         ("build", {"holdfast_node_log_level": "{{ indirect }}"}, "it needs lost, which is undefined"),
-        ("build", {"holdfast_node_log_level": "{{ identity.entity.id }}"}, "it needs identity, which is undefined: mark the text with"),
+        (
+            "build",
+            {"holdfast_node_log_level": "{{ identity.entity.id }}"},
+            "it needs identity, which is undefined: mark the text with",
+        ),
     ],
 )
 def test_a_variable_that_cannot_be_templated_is_refused(
@@ -30,7 +38,9 @@ def test_a_variable_that_cannot_be_templated_is_refused(
 ) -> None:
     """The variable is set for the second host only."""
     shared = {"ansible_connection": "local", "nested": {}, "indirect": "{{ lost }}", "holdfast_home": str(tmp_path)}
-    (tmp_path / "hosts.json").write_text(json.dumps({"holdfast": {"vars": shared, "hosts": {"n1": {}, "n2": variables}}}))
+    (tmp_path / "hosts.json").write_text(
+        json.dumps({"holdfast": {"vars": shared, "hosts": {"n1": {}, "n2": variables}}})
+    )
     status, text = play(playbook, "-i", "hosts.json", home=tmp_path)
     assert (status, text.count("TASK ["), "planted" in text) == (2, 1, False)
     assert f"the variable {next(iter(variables))} of the host n2 is set, but {reason}" in text

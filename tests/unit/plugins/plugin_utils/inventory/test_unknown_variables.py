@@ -50,7 +50,9 @@ def test_a_single_typing_error_is_still_refused(name: str) -> None:
 def test_the_collections_own_variables_get_no_warning() -> None:
     facts = re.findall(r'(?m)^ {20}"(holdfast_\w+)":', (ROOT / "plugins" / "inventory" / "cluster.py").read_text())
     assert "holdfast_version" in facts
-    playbooks = "".join(path.read_text() for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml"))
+    playbooks = "".join(
+        path.read_text() for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml")
+    )
     defined = re.findall(r"(?m)(?:register: |^ *)(holdfast_\w+)(?::|$)", playbooks)
     assert {"holdfast_plan", "holdfast_result_snapshot"} <= set(defined)
     assert ignored_variable_warnings({*known(), *facts, *defined} - {"holdfast_retired"}) == []

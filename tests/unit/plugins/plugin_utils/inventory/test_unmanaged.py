@@ -7,7 +7,11 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, unit_error, unmanaged_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import (
+    group_of,
+    unit_error,
+    unmanaged_error,
+)
 
 
 @pytest.mark.parametrize(

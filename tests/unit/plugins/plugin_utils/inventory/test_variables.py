@@ -22,13 +22,18 @@ HANDED_ON = {"holdfast_result_drill", "holdfast_result_leader", "holdfast_result
 OWN = {*HANDED_ON, "holdfast_retired", "holdfast_node", "holdfast_pki", "holdfast_state_dir"}
 
 PLAYBOOKS = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
-SOURCES = PLAYBOOKS + "".join(path.read_text() for kind in ("action", "plugin_utils") for path in (ROOT / "plugins" / kind).rglob("*.py"))
+SOURCES = PLAYBOOKS + "".join(
+    path.read_text() for kind in ("action", "plugin_utils") for path in (ROOT / "plugins" / kind).rglob("*.py")
+)
 
 
 @pytest.mark.parametrize(
     ("given", "text"),
     [
-        ({"holdfast_snapshot_fil": "a"}, "there is no variable holdfast_snapshot_fil; did you mean holdfast_snapshot_file?"),
+        (
+            {"holdfast_snapshot_fil": "a"},
+            "there is no variable holdfast_snapshot_fil; did you mean holdfast_snapshot_file?",
+        ),
         ({"holdfast_node_log_lvel": "debug"}, "did you mean holdfast_node_log_level?"),
         ({"holdfast_wait_timeout": "soon"}, "holdfast_wait_timeout"),
         ({"holdfast_restart": "maybe"}, "holdfast_restart"),
@@ -74,7 +79,8 @@ def test_role_variables_that_the_playbooks_set_are_refused() -> None:
 def test_empty_variables_count_as_unset() -> None:
     """For example, `-e holdfast_backup=$UNSET` must not be read as false and skip the backup before a restore."""
     fine = re.compile(
-        r"default\((hostvars.*|omit, true|.*, _hf_pki)\)|default\(''\) \| holdfast\.raft\.flag\(|default\((?:[^()]|\([^()]*\))*, true\)"
+        r"default\((hostvars.*|omit, true|.*, _hf_pki)\)|default\(''\) \| holdfast\.raft\.flag\("
+        r"|default\((?:[^()]|\([^()]*\))*, true\)"
         r"|holdfast\.raft\.absolute \}\}"  # Guarded by a condition.
     )
     for path in (ROOT / "playbooks").rglob("*.yml"):
@@ -84,20 +90,31 @@ def test_empty_variables_count_as_unset() -> None:
 
 
 def test_job_results_do_not_affect_later_jobs() -> None:
-    """A workflow passes results to later jobs as extra variables, which override all others. Their names must differ from inputs."""
+    """A workflow passes results to later jobs as extra variables, which override all others.
+
+    Their names must differ from inputs.
+    """
     assert set(re.findall(r'[\s"](holdfast_result_\w+)"?: ', SOURCES)) == HANDED_ON
     inventory = (ROOT / "plugins" / "inventory" / "cluster.py").read_text()
     for name in HANDED_ON:
         assert name not in known()
         assert name not in inventory
         assert variable_errors({name: "https://10.0.0.1:8200"}) == []
-    assert set(re.findall(r'(?:given|variables)\.\w+\("(holdfast_result_\w+)"', SOURCES)) == {"holdfast_result_snapshot"}
+    assert set(re.findall(r'(?:given|variables)\.\w+\("(holdfast_result_\w+)"', SOURCES)) == {
+        "holdfast_result_snapshot"
+    }
 
 
 def test_every_variable_of_the_playbooks_is_documented() -> None:
     read = set(re.findall(r'(?:given|variables)\.\w+\("(holdfast_\w+)"', SOURCES))
     used = {*read, *re.findall(r"(?<![\w.])holdfast_[a-z_]+", PLAYBOOKS)} - OWN
     assert used - known() == set()
-    roles = {"holdfast_retry_join", "holdfast_environment", "holdfast_extras", "holdfast_release", "holdfast_release_checksum"}
+    roles = {
+        "holdfast_retry_join",
+        "holdfast_environment",
+        "holdfast_extras",
+        "holdfast_release",
+        "holdfast_release_checksum",
+    }
     of_hosts = {"holdfast_before_host", "holdfast_after_host", "holdfast_tls_cert", "holdfast_tls_key"}
     assert set(SETTINGS) - used - OWN <= {*roles, *of_hosts}

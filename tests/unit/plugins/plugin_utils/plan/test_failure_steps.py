@@ -23,7 +23,10 @@ TIMEOUT = "timed out after 9 s waiting for n2"
 )
 def test_logs_are_read_only_if_they_may_explain_the_failure(message, variables, inspecting):
     hosts = {"n1": {}, "n2": {"ansible_failed_result": {"msg": message}}, "n3": {}}
-    assert step("build", "rescue")(plan(hosts=hosts, **variables), None, {}) == {"fault": message, "inspecting": inspecting}
+    assert step("build", "rescue")(plan(hosts=hosts, **variables), None, {}) == {
+        "fault": message,
+        "inspecting": inspecting,
+    }
 
 
 def test_a_given_error_counts_before_that_of_a_task():
@@ -32,10 +35,15 @@ def test_a_given_error_counts_before_that_of_a_task():
 
 
 @pytest.mark.parametrize(
-    ("inspecting", "said"), [(["n1", "n2", "n3"], f"{TIMEOUT}. The log of n1, n2 says: a. The log of n2 says: b"), ([], f"{TIMEOUT}.")]
+    ("inspecting", "said"),
+    [(["n1", "n2", "n3"], f"{TIMEOUT}. The log of n1, n2 says: a. The log of n2 says: b"), ([], f"{TIMEOUT}.")],
 )
 def test_each_logged_error_is_quoted_once(inspecting, said):
-    hosts = {"n1": {"_hf_host": {"errors": ["a"]}}, "n2": {"_hf_host": {"errors": ["a", "b"]}}, "n3": {"_hf_host": {"error": "no login"}}}
+    hosts = {
+        "n1": {"_hf_host": {"errors": ["a"]}},
+        "n2": {"_hf_host": {"errors": ["a", "b"]}},
+        "n3": {"_hf_host": {"error": "no login"}},
+    }
     with pytest.raises(RaftError) as raised:
         step("build", "fail")(plan(hosts=hosts, result={"fault": f"{TIMEOUT}.", "inspecting": inspecting}), None, {})
     assert str(raised.value) == said
@@ -46,15 +54,29 @@ EARLIER = {"source": {}, "has_token": True, "own_token": True}
 
 
 def repair(n3=None, **result):
-    hosts = {"n1": RUNNING, "n2": RUNNING, "n3": {"_hf_host": {**RUNNING["_hf_host"], "node_id": "generated", **(n3 or {})}}}
+    hosts = {
+        "n1": RUNNING,
+        "n2": RUNNING,
+        "n3": {"_hf_host": {**RUNNING["_hf_host"], "node_id": "generated", **(n3 or {})}},
+    }
     given = plan("restore", hosts=hosts, result={"msg": "the steps", "leader": URLS[0], **result})
     return step("restore", "verify")(given, Servers(raft_info=members("n1")), EARLIER)
 
 
 def test_only_a_follower_without_the_snapshot_is_emptied():
     found = repair(restart=[URLS[1]], rejoin=[URLS[2]])
-    assert [found[key] for key in ("rejoining", "reopened", "emptied", "joining")] == [["n2", "n3"], ["n2"], ["n3"], ["n3"]]
-    assert (found["leaving"], found["voters"], found["first"], found["own_token"]) == (["generated"], ["generated"], URLS[0], True)
+    assert [found[key] for key in ("rejoining", "reopened", "emptied", "joining")] == [
+        ["n2", "n3"],
+        ["n2"],
+        ["n3"],
+        ["n3"],
+    ]
+    assert (found["leaving"], found["voters"], found["first"], found["own_token"]) == (
+        ["generated"],
+        ["generated"],
+        URLS[0],
+        True,
+    )
 
 
 @pytest.mark.parametrize(

@@ -42,7 +42,9 @@ def playbooks(tmp_path, monkeypatch):
 
 
 def plan_build(initialized, unseen_settings="", **variables):
-    servers = Servers(raft_info={"nodes": [{"initialized": initialized}]}, raft_preflight={**JUDGED, "initialized": initialized})
+    servers = Servers(
+        raft_info={"nodes": [{"initialized": initialized}]}, raft_preflight={**JUDGED, "initialized": initialized}
+    )
     return run_step(plan("build", **variables), "plan", {"playbook": "build"}, servers, unseen_settings=unseen_settings)
 
 
@@ -108,7 +110,12 @@ def test_unseen_settings_stop_only_a_new_cluster():
         ("rekey", "holdfast_shares_file", {}, True),
         ("rekey", "holdfast_old_keys_dir", {}, True),
         ("rekey", "holdfast_secrets_dir", {"holdfast_shares_file": "/keys", **STATIC}, False),
-        ("rekey", "holdfast_secrets_dir", {"holdfast_shares_file": "/keys", "holdfast_rotate_seal_key": True, **STATIC}, True),
+        (
+            "rekey",
+            "holdfast_secrets_dir",
+            {"holdfast_shares_file": "/keys", "holdfast_rotate_seal_key": True, **STATIC},
+            True,
+        ),
         ("restore", "holdfast_snapshot_file", {}, False),
         ("restore", "holdfast_snapshot_dir", {}, True),
         ("restore", "holdfast_snapshot_dir", {"holdfast_backup": False}, False),
@@ -175,7 +182,9 @@ def test_the_printed_command_moves_everything_and_overwrites_nothing(playbooks, 
 
     subprocess.run(["sh", "-c", installed.warning(run).splitlines()[1]], check=True, stdin=subprocess.DEVNULL)
 
-    assert {str(path.relative_to(repository)): path.read_text() for path in repository.rglob("*") if path.is_file()} == {
+    assert {
+        str(path.relative_to(repository)): path.read_text() for path in repository.rglob("*") if path.is_file()
+    } == {
         "secrets/init.json": "older keys",
         "secrets/init.json.from-collection": "keys",
         "passwords/admin.yml": "used",
@@ -188,5 +197,7 @@ def test_the_printed_command_moves_everything_and_overwrites_nothing(playbooks, 
 
 
 def test_keys_are_not_sent_where_ansible_would_read_them_as_an_inventory(playbooks, tmp_path):
-    run = plan(holdfast_home=f"{playbooks}/home", inventory_dir=str(tmp_path), ansible_inventory_sources=[str(tmp_path)])
+    run = plan(
+        holdfast_home=f"{playbooks}/home", inventory_dir=str(tmp_path), ansible_inventory_sources=[str(tmp_path)]
+    )
     assert '"{{ inventory_dir }}/.holdfast/home"' in installed.warning(run)

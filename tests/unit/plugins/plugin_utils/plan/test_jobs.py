@@ -38,7 +38,11 @@ def outcome(refused, message):
 @pytest.mark.parametrize("place", ["holdfast_shares_file", "holdfast_old_keys_dir"])
 @pytest.mark.parametrize("playbook", ["rekey", "restore"])
 def test_no_flag_lets_a_job_lose_the_keys_of_a_cluster(job, playbook, place):
-    given = {"holdfast_allow_ephemeral": True, "holdfast_snapshot_file": __file__, "holdfast_restore_shares_file": __file__}
+    given = {
+        "holdfast_allow_ephemeral": True,
+        "holdfast_snapshot_file": __file__,
+        "holdfast_restore_shares_file": __file__,
+    }
     assert validation.first_error(job(playbook, **given)) == ""
     assert validation.first_error(job(playbook, **given, **{place: LOST})).startswith(f"{LOST} would be written")
 
@@ -152,7 +156,11 @@ def test_a_home_is_adopted_once_and_no_token_is_sent(job, tmp_path):
         jobs.check_home(job("snapshot"), asked)
     jobs.check_home(job("snapshot", holdfast_adopt_home=True), asked)
     jobs.check_home(job("snapshot"), asked)
-    assert [options[name] for _module, options in asked.asked for name in ("token", "token_file", "token_command")] == ["", "", []]
+    assert [options[name] for _module, options in asked.asked for name in ("token", "token_file", "token_command")] == [
+        "",
+        "",
+        [],
+    ]
 
 
 def test_an_interrupted_first_build_can_continue(job):

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the steps that decide which keys are saved, replaced, proven and deleted: clean, decommission, rekey and restore."""
+"""Tests of the steps that decide which keys are saved, replaced, proven and deleted: clean, decommission, rekey and
+restore.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +11,14 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show, step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, JUDGED, URLS, Servers, members, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    HOSTS,
+    JUDGED,
+    URLS,
+    Servers,
+    members,
+    plan,
+)
 
 STATIC = {"holdfast_seal": {"static": {}}}
 KEYS = ("secrets/init.json", "secrets/seal.key", "secrets/previous.seal.key")
@@ -44,7 +53,9 @@ class Home:
         return step(playbook, name)(self.plan(playbook, **variables), servers or Servers(), earlier or {})
 
     def clean(self, **variables):
-        return self.run("clean", "end", Servers(raft_info={"nodes": []}), {"needing": URLS, "keeps": False}, **variables)
+        return self.run(
+            "clean", "end", Servers(raft_info={"nodes": []}), {"needing": URLS, "keeps": False}, **variables
+        )
 
 
 @pytest.fixture
@@ -54,11 +65,15 @@ def home(tmp_path):
 
 def test_clean_removes_the_retired_hosts_of_its_own_cluster(home):
     hosts = {**HOSTS, "r1": {}, "r2": {"holdfast_cluster_name": "other"}, "x1": {}}
-    found = home.run("clean", "read", hosts=hosts, groups={"holdfast_retired": ["r1", "r2"], "web": ["x1"]}, holdfast_remove="x1")
+    found = home.run(
+        "clean", "read", hosts=hosts, groups={"holdfast_retired": ["r1", "r2"], "web": ["x1"]}, holdfast_remove="x1"
+    )
     assert found["everybody"] == ["n1", "n2", "n3", "r1"]
 
 
-@pytest.mark.parametrize(("owners", "needing"), [(f"{URLS[0]} https://n4:8200", [*URLS, "https://n4:8200"]), ("https://m1:8200", URLS)])
+@pytest.mark.parametrize(
+    ("owners", "needing"), [(f"{URLS[0]} https://n4:8200", [*URLS, "https://n4:8200"]), ("https://m1:8200", URLS)]
+)
 def test_clean_asks_every_server_that_the_keys_were_made_for(home, owners, needing):
     keys = home.add("secrets/init.json")
     home.add("secrets/init.json.lock", text=owners)
@@ -66,7 +81,9 @@ def test_clean_asks_every_server_that_the_keys_were_made_for(home, owners, needi
     assert (found["needing"], found["keeps"], found["shares_file"]) == (needing, needing == URLS, keys)
     servers = Servers(raft_info={"nodes": []})
     home.run("clean", "end", servers, found)
-    assert [(options["url"], options["token"], options["token_file"]) for _module, options in servers.asked] == [(needing, "", "")]
+    assert [(options["url"], options["token"], options["token_file"]) for _module, options in servers.asked] == [
+        (needing, "", "")
+    ]
 
 
 def test_clean_without_a_key_file_has_nothing_to_keep(home):
@@ -82,7 +99,9 @@ def test_clean_deletes_only_the_clusters_own_files(home):
     assert home.run("clean", "end", earlier={"needing": URLS, "keeps": False}, check_mode=True)["files"]
 
 
-@pytest.mark.parametrize(("left", "deleted"), [("log/n1/log", ["state"]), ("run/m1/state.json", []), ("lib/m1/raft", [])])
+@pytest.mark.parametrize(
+    ("left", "deleted"), [("log/n1/log", ["state"]), ("run/m1/state.json", []), ("lib/m1/raft", [])]
+)
 def test_clean_keeps_a_state_directory_that_other_servers_use(home, left, deleted):
     home.add(f"state/{left}")
     assert home.relative(home.clean(holdfast_state_dir=f"{home.path}/state")["files"]) == deleted
@@ -105,7 +124,11 @@ def test_clean_saves_the_keys_of_the_snapshots_that_remain(home, files, variable
 
 
 def test_clean_deletes_the_certificates_of_removed_servers_only(home):
-    hosts = {"n1": {"_holdfast_node_seen": {"kept": ""}}, "n2": {"_holdfast_node_seen": {"kept": "of another cluster"}}, "n3": {}}
+    hosts = {
+        "n1": {"_holdfast_node_seen": {"kept": ""}},
+        "n2": {"_holdfast_node_seen": {"kept": "of another cluster"}},
+        "n3": {},
+    }
     assert [server["host"] for server in home.clean(hosts=hosts)["certified"]] == ["n1"]
     assert home.clean(hosts=hosts, holdfast_pki=False)["certified"] == []
 
@@ -121,7 +144,10 @@ def test_decommission_saves_every_key_of_the_last_snapshot(home):
     assert home.saved(keys()) == ["secrets/init.json"]
     assert [copy["dest"] in note for copy, note in zip(*keys(**STATIC).values())] == [True, True]
     assert home.saved(keys(**STATIC)) == ["secrets/seal.key", "secrets/init.json"]
-    assert [os.path.basename(copy["dest"]) for copy in keys(**STATIC)["saved"]] == ["last.snap.seal.key", "last.snap.keys.json"]
+    assert [os.path.basename(copy["dest"]) for copy in keys(**STATIC)["saved"]] == [
+        "last.snap.seal.key",
+        "last.snap.keys.json",
+    ]
 
 
 def rotation(home, proofs, there=("n1", "n2", "n3")):
@@ -133,7 +159,12 @@ def rotation(home, proofs, there=("n1", "n2", "n3")):
 @pytest.mark.parametrize(("resumed", "saved"), [(False, [KEYS[2], KEYS[1]]), (True, [KEYS[2]])])
 def test_a_rotation_saves_the_seal_keys_that_it_retires(home, resumed, saved):
     found = rotation(home, {"previous_seal_key_needed": resumed})
-    assert (home.saved(found), found["resumed"], found["rotating"], found["restart_tasks"]) == (saved, resumed, list(HOSTS), "restart")
+    assert (home.saved(found), found["resumed"], found["rotating"], found["restart_tasks"]) == (
+        saved,
+        resumed,
+        list(HOSTS),
+        "restart",
+    )
 
 
 @pytest.mark.parametrize(
@@ -155,18 +186,30 @@ def test_a_plain_rekey_keeps_the_number_of_keys_and_connects_to_no_host(home):
     assert home.run("rekey", "read") == {"ours": [], "others": []}
     assert home.run("rekey", "read", holdfast_rotate_seal_key=True) == {}
     found = home.run("rekey", "plan", holdfast_secret_shares=7)
-    assert (found["rotating"], found["new_cluster"]["secret_shares"], found["new_cluster"]["secret_threshold"]) == ([], 7, 0)
-    assert os.path.dirname(home.run("rekey", "plan", holdfast_pgp_keys=["/ada.asc"])["new_cluster"]["share_dir"]) == f"{home.path}/shares"
+    assert (found["rotating"], found["new_cluster"]["secret_shares"], found["new_cluster"]["secret_threshold"]) == (
+        [],
+        7,
+        0,
+    )
+    assert (
+        os.path.dirname(home.run("rekey", "plan", holdfast_pgp_keys=["/ada.asc"])["new_cluster"]["share_dir"])
+        == f"{home.path}/shares"
+    )
 
 
 def running(is_leader=True):
-    return {"initialized": True, "nodes": [{"initialized": True, "seal_type": "shamir", "migrates": False, "is_leader": is_leader}]}
+    return {
+        "initialized": True,
+        "nodes": [{"initialized": True, "seal_type": "shamir", "migrates": False, "is_leader": is_leader}],
+    }
 
 
 @pytest.mark.parametrize("playbook", ["build", "grow", "rekey", "restore", "migrate"])
 def test_a_playbook_that_can_change_the_keys_proves_them(home, playbook):
     def report(shares, info, **variables):
-        return show.report_keys(home.plan(playbook, **variables), Servers(raft_keys_info={**PROOFS, "shares": shares}), info)
+        return show.report_keys(
+            home.plan(playbook, **variables), Servers(raft_keys_info={**PROOFS, "shares": shares}), info
+        )
 
     home.add("secrets/init.json")
     assert "not proven" in report(WRONG, running())[0][0], "without the CA, no server gets the keys"
@@ -238,7 +281,9 @@ def test_a_restore_notices_that_the_token_is_gone(home, answers, lost, replaced)
 )
 def test_a_cluster_counts_as_rebuilt_only_if_it_rejects_the_snapshots_keys(home, wanted, proofs, rebuilt):
     states = ((True, True, "running"), (False, False, ""), (True, False, "stale"))
-    nodes = [dict(zip(("url", "reachable", "is_leader", "cluster_id"), (url, *state))) for url, state in zip(URLS, states)]
+    nodes = [
+        dict(zip(("url", "reachable", "is_leader", "cluster_id"), (url, *state))) for url, state in zip(URLS, states)
+    ]
     servers = Servers(raft_info={**members("n1"), "nodes": nodes}, raft_keys_info=proofs)
     given = {"holdfast_restore_from": wanted, "holdfast_restore_shares_file": "/old.json"}
     found = home.run("restore", "plan", servers, **given)

@@ -10,7 +10,10 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.migrate_stage
 def test_a_refusal_names_no_option_of_the_converter() -> None:
     report = {
         "left_behind": [{"name": "identity", "accepted": True}, {"name": "transit/", "accepted": False}],
-        "refusals": ["a key is unknown", "the move would leave behind transit/; name each with --leave-behind to accept that"],
+        "refusals": [
+            "a key is unknown",
+            "the move would leave behind transit/; name each with --leave-behind to accept that",
+        ],
     }
     assert conversion.refusal(report) == (
         "a key is unknown. The move would lose or change transit/. Name each one that you accept in leave_behind "

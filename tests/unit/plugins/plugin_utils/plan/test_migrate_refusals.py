@@ -19,7 +19,11 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t.Any) -> tuple[Plan, Plan]:
     """Return the plans of an old and a new cluster that allow a migration, unless the arguments change that."""
     (place / "keys").touch()
-    variables = {"holdfast_cluster_name": "legacy", "holdfast_home": f"{place}/old", "holdfast_shares_file": f"{place}/keys"}
+    variables = {
+        "holdfast_cluster_name": "legacy",
+        "holdfast_home": f"{place}/old",
+        "holdfast_shares_file": f"{place}/keys",
+    }
     given = {"holdfast_home": f"{place}/new", "holdfast_migrate_from": "old", "holdfast_confirm": "legacy", **given}
     new = plan("migrate", hosts={"n1": {}, "o1": {**variables, **(of_old or {})}}, groups={"old": ["o1"]}, **given)
     return old_plan(new), as_restore(new, old_plan(new))
@@ -42,7 +46,9 @@ def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t
         ({"holdfast_shares_command": "keys"}, {}, "must be in a file"),
     ],
 )
-def test_the_inventory_is_checked(tmp_path: pathlib.Path, of_old: dict[str, t.Any], given: dict[str, t.Any], error: str) -> None:
+def test_the_inventory_is_checked(
+    tmp_path: pathlib.Path, of_old: dict[str, t.Any], given: dict[str, t.Any], error: str
+) -> None:
     found = rules.inventory_error(*both(tmp_path, of_old, **given))
     assert error in found if error else not found
 
@@ -54,14 +60,18 @@ def test_encrypted_keys_are_not_replaced_by_plain_ones(tmp_path: pathlib.Path) -
 
 @pytest.mark.parametrize("file", ["old/out-of-service", "new/out-of-service"])
 def test_the_record_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, file: str) -> None:
-    monkeypatch.setattr(_ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/{file}" else "")
+    monkeypatch.setattr(
+        _ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/{file}" else ""
+    )
     assert "it is in a container" in rules.inventory_error(*both(tmp_path))
     assert rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=True)) == ""
 
 
 @pytest.mark.parametrize("allowed", [False, True])
 def test_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, allowed: bool) -> None:
-    monkeypatch.setattr(_ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/new/secrets/init.json" else "")
+    monkeypatch.setattr(
+        _ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/new/secrets/init.json" else ""
+    )
     assert "init.json would be written" in rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=allowed))
 
 
@@ -78,7 +88,9 @@ def test_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pyte
         ("returned", False, {"new": "run"}, "build it again"),
     ],
 )
-def test_a_run_must_fit_the_record(tmp_path: pathlib.Path, stage: record.Stage, back: bool, marks: dict[str, str], error: str) -> None:
+def test_a_run_must_fit_the_record(
+    tmp_path: pathlib.Path, stage: record.Stage, back: bool, marks: dict[str, str], error: str
+) -> None:
     for home, run_id in marks.items():
         record.write(f"{tmp_path}/{home}/out-of-service", run_id)
     found = rules.record_error(record.Record(stage, "run", f"{tmp_path}/old"), back, *both(tmp_path))
@@ -98,11 +110,18 @@ def test_every_server_must_be_found(tmp_path: pathlib.Path, seen: dict[str, t.An
 
 
 def test_a_damaged_log_does_not_hide_a_server(tmp_path: pathlib.Path) -> None:
-    assert rules.host_error(both(tmp_path, {"_hf_data": {"installed": True, "last_index": 0, "damage": "a bad checksum"}})[0]) == ""
+    assert (
+        rules.host_error(
+            both(tmp_path, {"_hf_data": {"installed": True, "last_index": 0, "damage": "a bad checksum"}})[0]
+        )
+        == ""
+    )
 
 
 def test_a_member_outside_the_inventory_is_refused(tmp_path: pathlib.Path) -> None:
-    assert "could not be stopped" in rules.cluster_error(both(tmp_path)[0], {"members": [{"node_id": "o1"}, {"node_id": "o2"}]})
+    assert "could not be stopped" in rules.cluster_error(
+        both(tmp_path)[0], {"members": [{"node_id": "o1"}, {"node_id": "o2"}]}
+    )
 
 
 @pytest.mark.parametrize("playbook", STARTING)

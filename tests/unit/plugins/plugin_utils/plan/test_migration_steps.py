@@ -54,7 +54,8 @@ class Cluster:
     def __init__(self, name, product):
         self.name, self.product, self.version, self.hosts = name, product, "2.0.1", [f"{name}1", f"{name}2"]
         self.running, self.sealed, self.data, self.canaries, self.index = set(self.hosts), False, name, False, 50
-        self.members, self.filled = list(self.hosts), list(self.hosts)  # The servers in `filled` have the cluster's data.
+        # The servers in `filled` have the cluster's data.
+        self.members, self.filled = list(self.hosts), list(self.hosts)
 
     @property
     def serves(self):
@@ -72,7 +73,8 @@ class Cluster:
 class World:
     """Both clusters, the modules that act on them, and the playbook's tasks between the steps.
 
-    `answers` overrides fields of a module's result, by a key such as `new raft_snapshot` or `new migration_proof compared`.
+    `answers` overrides fields of a module's result, by a key such as `new raft_snapshot` or
+    `new migration_proof compared`.
     """
 
     def __init__(self, home, source="Vault", target="holdfast"):
@@ -89,7 +91,10 @@ class World:
         self.lifetime = -1  # The number of actions after which the controller is killed.
         seen = {"_hf_data": {"installed": True, "last_index": 50}}
         of_old = {"holdfast_cluster_name": "legacy", "holdfast_home": f"{home}/old"}
-        self.hosts = {**{host: dict(seen) for host in self.new.hosts}, **{host: {**seen, **of_old} for host in self.old.hosts}}
+        self.hosts = {
+            **{host: dict(seen) for host in self.new.hosts},
+            **{host: {**seen, **of_old} for host in self.old.hosts},
+        }
 
     def keys(self, name):
         return self.home / name / "secrets" / "init.json"
@@ -115,7 +120,9 @@ class World:
         for values in self.hosts.values() if "plan" in names else ():
             values.pop("_hf_stopped", None)
         for name in names:
-            migration = migrate_stages.Migration(Clusters(self.planned(**variables), self.module), self.earlier, self.open_copy)
+            migration = migrate_stages.Migration(
+                Clusters(self.planned(**variables), self.module), self.earlier, self.open_copy
+            )
             plays = {**dict.fromkeys(("save", "restore", "unseal", "prove"), "moving"), "release": "returning"}
             found = getattr(migration, name)() if name not in plays or migration.plays()[plays[name]] else {}
             self.earlier = found if name == "plan" else {}
@@ -153,7 +160,10 @@ class World:
         self.calls.append(("new copy", {"snapshot": pathlib.Path(snapshot).read_text(), **task}))
         if isinstance(self.copy, Exception):
             raise self.copy  # pylint: disable=raising-bad-type
-        return {"inventory": vars(Inventory(self.new.product.lower(), "", items=self.copy)), "unreadable": self.unreadable}
+        return {
+            "inventory": vars(Inventory(self.new.product.lower(), "", items=self.copy)),
+            "unreadable": self.unreadable,
+        }
 
     def switch(self, host, starts):
         self.act()
@@ -167,7 +177,9 @@ class World:
         self.hosts[host]["_hf_stopped"] = {"last_index": cluster.index + cluster.hosts.index(host)}
 
     def act(self):
-        assert not (self.old.running and self.new.running and self.new.data == "old"), "two clusters run with the same data"
+        assert not (self.old.running and self.new.running and self.new.data == "old"), (
+            "two clusters run with the same data"
+        )
         self.lifetime -= 1
         if self.lifetime == -1:
             raise Killed
@@ -192,7 +204,11 @@ class World:
 
     @staticmethod
     def accepts(cluster, options):
-        return cluster.serves and bool(options.get("token_file")) and pathlib.Path(options["token_file"]).read_text() == cluster.data
+        return (
+            cluster.serves
+            and bool(options.get("token_file"))
+            and pathlib.Path(options["token_file"]).read_text() == cluster.data
+        )
 
     def raft_info(self, cluster, **options):
         known = self.accepts(cluster, options)
@@ -218,7 +234,11 @@ class World:
         if not self.accepts(cluster, options):
             return {"failed": True, "msg": "permission denied"}
         if state == "restored":
-            assert (options["force"], options["take_over"], options["shares_file"]) == (True, True, str(self.keys("old")))
+            assert (options["force"], options["take_over"], options["shares_file"]) == (
+                True,
+                True,
+                str(self.keys("old")),
+            )
             assert self.stage == "stopped"
             assert len(options["url"]) == len(cluster.members) == (2 if cluster.product == "holdfast" else 1)
             cluster.filled = list(cluster.members)
@@ -238,8 +258,19 @@ class World:
         return {"report": {"notes": ["of the converter"], "kept_tokens": ["root"], "left_behind": [], "refusals": []}}
 
     def migration_check(self, _cluster, to, leave_behind, **_options):
-        found = {"changed": False, "notes": ["of the check"], "remove_after": ["aws/"], "audit_devices": {"syslog/": {"type": "syslog"}}}
-        return {**found, "to": to, "seal": "shamir", "findings": [], "accepted": [name for name in leave_behind if ":" in name]}
+        found = {
+            "changed": False,
+            "notes": ["of the check"],
+            "remove_after": ["aws/"],
+            "audit_devices": {"syslog/": {"type": "syslog"}},
+        }
+        return {
+            **found,
+            "to": to,
+            "seal": "shamir",
+            "findings": [],
+            "accepted": [name for name in leave_behind if ":" in name],
+        }
 
     def migration_target(self, _cluster, **_options):
         return {"contents": [], "rotations": {}, "declared": {ROLE.route: ["username"]}}
@@ -252,7 +283,9 @@ class World:
     def migration_proof(self, cluster, state, path, **options):
         if options.get("hash_key"):
             items = self.items.pop(0) if len(self.items) > 1 else self.items[0]
-            inventories.save(Inventory(cluster.product.lower(), "", items=items, declared={ROLE.route: list(SCHEDULED.fields)}), path)
+            inventories.save(
+                Inventory(cluster.product.lower(), "", items=items, declared={ROLE.route: list(SCHEDULED.fields)}), path
+            )
             return {}
         if state == "recorded":
             pathlib.Path(path).touch()
@@ -289,7 +322,9 @@ def test_a_move_is_proven_and_happens_once(tmp_path, target, restored):
     world.assert_moved(world.run())
     assert (world.changed, world.restored) == (True, restored)
     assert {"equal in both clusters (secret: 1)", "note: of the check"} <= set(world.said)
-    assert all(any(text in line for line in world.said) for text in ("stop all writers first", "which did not move: 1."))
+    assert all(
+        any(text in line for line in world.said) for text in ("stop all writers first", "which did not move: 1.")
+    )
     (proof,) = world.called("new migration_proof compared")
     assert proof["report"].get("kept_tokens") == (["root"] if target == "holdfast" else None)
     removing, revoking = world.called("new migration_target")[-2:]
@@ -512,10 +547,22 @@ def test_a_repeated_run_examines_the_new_cluster_again(tmp_path):
         ({"new raft_info": {"members": []}}, "holdfast cannot be read"),
         ({"old raft_info": {"nodes": [{"cluster_id": "a"}, {"cluster_id": "b"}]}}, "must have exactly their hosts"),
         ({"old raft_keys_info": STATIC}, "has the seal static, and the new one shamir"),
-        ({"old raft_keys_info": STATIC, "new raft_keys_info": {**STATIC, "seal_key_id": "two"}}, "seal key with the ID one"),
-        ({"old raft_keys_info": {**STATIC, "seal_key": {"status": "wrong"}}, "new raft_keys_info": STATIC}, "seal key with the ID one"),
-        ({"old raft_keys_info": {"shares": {"status": "wrong", "reason": ""}}}, "not proven to be those of the cluster legacy"),
-        ({"old raft_keys_info": TRANSIT, "new raft_keys_info": TRANSIT}, "not proven to be those of the cluster legacy"),
+        (
+            {"old raft_keys_info": STATIC, "new raft_keys_info": {**STATIC, "seal_key_id": "two"}},
+            "seal key with the ID one",
+        ),
+        (
+            {"old raft_keys_info": {**STATIC, "seal_key": {"status": "wrong"}}, "new raft_keys_info": STATIC},
+            "seal key with the ID one",
+        ),
+        (
+            {"old raft_keys_info": {"shares": {"status": "wrong", "reason": ""}}},
+            "not proven to be those of the cluster legacy",
+        ),
+        (
+            {"old raft_keys_info": TRANSIT, "new raft_keys_info": TRANSIT},
+            "not proven to be those of the cluster legacy",
+        ),
         ({"old migration_check": {"refusals": ["The token would not last"]}}, "The token would not last"),
         ({"old migration_convert": {"report": NOT_ACCEPTED}}, "holdfast_leave_behind=aws/"),
     ],
@@ -531,7 +578,10 @@ def test_a_move_that_could_lose_data_is_refused_before_any_change(tmp_path, answ
 def test_one_run_gives_every_reason(tmp_path):
     world = World(tmp_path, target="OpenBao")
     world.items = [[SCHEDULED]]
-    world.answers = {"new migration_target": {"contents": ["apps/"]}, "old migration_check": {**NOT_ACCEPTED, "refusals": ["A plugin"]}}
+    world.answers = {
+        "new migration_target": {"contents": ["apps/"]},
+        "old migration_check": {**NOT_ACCEPTED, "refusals": ["A plugin"]},
+    }
     with pytest.raises(RaftError, match=f"is not empty.*A plugin.*holdfast_leave_behind=aws/,{FINDING}"):
         world.run(STEPS[:1], check_mode=True)
     assert any(line.startswith(f"differs: {FINDING} (") and "many times a second" in line for line in world.said)
@@ -549,7 +599,10 @@ TOKEN, DEVICE = Item("token", "accessor", {}), Item("audit device", "sys/audit/f
         ({"copy": []}, f"{ROLE.name}:missing"),
         ({"copy": [], "unreadable": {ROLE.name: "cannot be read (status 500)"}}, f"leave_behind={ROLE.name}:unusable"),
         ({"copy": [ROLE, ROLE._replace(name="db/static-roles/other")]}, "other:added"),
-        ({"copy": RaftError("the server ended")}, "OpenBao has failed on a copy of the old cluster's data: the server ended"),
+        (
+            {"copy": RaftError("the server ended")},
+            "OpenBao has failed on a copy of the old cluster's data: the server ended",
+        ),
         # Clients go on working during the trial.
         ({"items": [[ROLE, TOKEN], [ROLE]]}, ""),
         ({"items": [[ROLE, TOKEN]]}, "accessor:missing"),
@@ -572,9 +625,9 @@ def test_what_the_trial_refuses(tmp_path, given, refusal):
         world.assert_untouched()
     else:
         world.assert_moved(world.run())
-    assert any("no copy was compared, because no memory" in line and "weaker" in line for line in world.said) == isinstance(
-        world.copy, Refused
-    )
+    assert any(
+        "no copy was compared, because no memory" in line and "weaker" in line for line in world.said
+    ) == isinstance(world.copy, Refused)
 
 
 def test_the_declared_fields_count_if_the_key_service_is_unavailable(tmp_path):
@@ -589,7 +642,9 @@ def test_the_declared_fields_count_if_the_key_service_is_unavailable(tmp_path):
 def test_a_setting_that_the_converter_changes_needs_no_consent(tmp_path):
     world = World(tmp_path)
     changed = [{"name": ROLE.name, "field": "rotation_schedule"}]
-    world.answers["old migration_convert"] = {"report": {"left_behind": [], "refusals": [], "changed_settings": changed}}
+    world.answers["old migration_convert"] = {
+        "report": {"left_behind": [], "refusals": [], "changed_settings": changed}
+    }
     world.items, world.copy = [[SCHEDULED]], [ROLE._replace(fields={"username": "other"})]
     with pytest.raises(RaftError, match=rf"holdfast_leave_behind={ROLE.name}:username\)"):
         world.run()
@@ -622,7 +677,11 @@ def test_a_user_or_role_stays_behind_only_with_consent(tmp_path, kind, name, nee
     world = World(tmp_path)
     lost = [{"kind": kind, "name": name, "reason": "it requires MFA"}]
     world.answers["old migration_convert"] = {"report": {"left_behind": [], "refusals": [], "log_in_again": lost}}
-    with pytest.raises(RaftError, match=f"holdfast_leave_behind={name}:missing") if needs_consent else contextlib.nullcontext():
+    with (
+        pytest.raises(RaftError, match=f"holdfast_leave_behind={name}:missing")
+        if needs_consent
+        else contextlib.nullcontext()
+    ):
         world.run(STEPS[:1])
     world.assert_moved(world.run(holdfast_leave_behind=f"{name}:missing"))
 
@@ -636,7 +695,10 @@ OURS = {"db/static-roles/a": "2026-01-01T00:00:00Z", "ldap/static-role/b": "2026
         ({"rotations": OURS}, ""),
         ({"rotations": {}}, ""),  # The mounts were left behind.
         ({"rotations": {**OURS, "db/static-roles/a": "2026-01-01T01:00:00+01:00"}}, ""),
-        ({"rotations": {**OURS, "db/static-roles/a": "2026-01-02T00:00:00Z"}}, "has changed the passwords of db/static-roles/a, so"),
+        (
+            {"rotations": {**OURS, "db/static-roles/a": "2026-01-02T00:00:00Z"}},
+            "has changed the passwords of db/static-roles/a, so",
+        ),
         ({"failed": True}, "may have changed the passwords of db/static-roles/a, ldap/static-role/b, so"),
         ({"failed": True}, "write to db/rotate-role/a, ldap/rotate-role/b"),
     ],
@@ -657,7 +719,9 @@ def test_the_old_cluster_is_checked_again_before_it_stops(tmp_path):
     world.assert_untouched()
 
 
-@pytest.mark.parametrize(("old", "new", "message"), [("0.1.0", "0.3.0", "needs 0.2.0"), ("0.2.0", "0.2.0", "needs 0.3.0")])
+@pytest.mark.parametrize(
+    ("old", "new", "message"), [("0.1.0", "0.3.0", "needs 0.2.0"), ("0.2.0", "0.2.0", "needs 0.3.0")]
+)
 def test_an_early_holdfast_is_refused(tmp_path, old, new, message):
     world = World(tmp_path, source="holdfast")
     world.old.version, world.new.version = old, new

@@ -17,15 +17,22 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies impor
 @pytest.mark.parametrize(
     ("options", "source"),
     [
-        ({"token_command": ["/bin/pass", "hidden"], "token_file": __file__, "token": "a"}, "from the command /bin/pass"),
+        (
+            {"token_command": ["/bin/pass", "hidden"], "token_file": __file__, "token": "a"},
+            "from the command /bin/pass",
+        ),
         ({"token_file": __file__, "token": "a"}, f"in {__file__}"),
         ({"token": "a"}, "of the option token (in the playbooks: holdfast_token)"),
         ({"token": "b"}, "of the environment variable BAO_TOKEN"),
     ],
 )
-def test_the_source_and_the_policy_are_named(options: dict[str, t.Any], source: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_source_and_the_policy_are_named(
+    options: dict[str, t.Any], source: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("BAO_TOKEN", "b")
-    message = with_needed_policies(f"permission denied{token_source(types.SimpleNamespace(params=options))}", "snapshot")
+    message = with_needed_policies(
+        f"permission denied{token_source(types.SimpleNamespace(params=options))}", "snapshot"
+    )
     assert f"the token {source}. The playbook snapshot needs a valid token with the policy holdfast-snapshot" in message
 
 
@@ -46,6 +53,12 @@ def test_the_configuration_needs_a_policy_of_the_users_own() -> None:
 
 
 def test_the_policies_are_those_of_the_manual() -> None:
-    rows = re.findall(r"(?m)^\| ((?:`\w+`,? )+)\| (`holdfast-.*?) \|", (ROOT / "docs" / "tokens-and-policies.md").read_text())
-    documented = {name: tuple(re.findall(r"holdfast-(\w+)", policies)) for names, policies in rows for name in re.findall(r"\w+", names)}
+    rows = re.findall(
+        r"(?m)^\| ((?:`\w+`,? )+)\| (`holdfast-.*?) \|", (ROOT / "docs" / "tokens-and-policies.md").read_text()
+    )
+    documented = {
+        name: tuple(re.findall(r"holdfast-(\w+)", policies))
+        for names, policies in rows
+        for name in re.findall(r"\w+", names)
+    }
     assert {name: documented[name] for name in NEEDED} == NEEDED

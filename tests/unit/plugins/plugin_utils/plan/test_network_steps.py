@@ -55,7 +55,12 @@ def test_local_and_unmanaged_servers_are_left_alone() -> None:
     hosts = {host: {**values, "ansible_host": f"127.0.0.{host[1]}"} for host, values in inspected().items()}
     found = built(hosts, {"initialized": False})
     assert found["connecting"] == found["pruning"] == found["warnings"] == []
-    for given in (plan(hosts=hosts), plan(holdfast_service="vault"), plan(groups={"vault": ALL}), plan(holdfast_firewall=False)):
+    for given in (
+        plan(hosts=hosts),
+        plan(holdfast_service="vault"),
+        plan(groups={"vault": ALL}),
+        plan(holdfast_firewall=False),
+    ):
         assert firewall.removal(given, ALL)["node_ids"] == {}
 
 
@@ -68,13 +73,19 @@ def test_rules_that_a_member_may_need_are_not_pruned() -> None:
     assert (set(found["firewall"]["keep"]), found["pruning"]) == ({"n1", "n2", "unlisted"}, ["n1", "n2"])
 
 
-def verdict(failures: dict[str, str], origin: str = "n3", listening: t.Any = tuple(LISTEN), facts: t.Any = (), **given: t.Any) -> str:
+def verdict(
+    failures: dict[str, str], origin: str = "n3", listening: t.Any = tuple(LISTEN), facts: t.Any = (), **given: t.Any
+) -> str:
     """Return the error or the warnings when n3 joins."""
-    hosts = {host: values if host in given.get("limit", ALL) else {} for host, values in inspected(**dict(facts)).items()}
+    hosts = {
+        host: values if host in given.get("limit", ALL) else {} for host, values in inspected(**dict(facts)).items()
+    }
     for values in filter(None, hosts.values()):
         result = {"listening": list(listening), "failures": {}, "zones": {"192.0.2.13": "work"}}
         values.update(_hf_connected=result, _hf_listened=result, _hf_firewall={"changed": True})
-    hosts[origin]["_hf_connected"]["failures"] = {f"https://{at}": {"reason": why, "source": "192.0.2.13"} for at, why in failures.items()}
+    hosts[origin]["_hf_connected"]["failures"] = {
+        f"https://{at}": {"reason": why, "source": "192.0.2.13"} for at, why in failures.items()
+    }
     try:
         found = ports.verdict(plan(hosts=hosts, **given), Servers(), built(hosts, {"joining": ["n3"]}, **given))
     except RaftError as exc:
@@ -107,7 +118,10 @@ def test_which_failures_stop_the_run(failures: dict[str, str], given: t.Any, out
     ("given", "advice"),
     [
         ({}, "on n1: ufw allow from 192.0.2.13 to any port 8201 proto tcp"),
-        ({"facts": {"firewalls": ["firewalld"]}}, "--permanent --zone=work --add-rich-rule='rule family=ipv4 source address=192.0.2.13 "),
+        (
+            {"facts": {"firewalls": ["firewalld"]}},
+            "--permanent --zone=work --add-rich-rule='rule family=ipv4 source address=192.0.2.13 ",
+        ),
         ({"facts": {"firewalls": []}}, "iptables -I INPUT -p tcp -s 192.0.2.13 --dport 8201 -j ACCEPT"),
         ({"holdfast_firewall": True}, "look for a rule that denies this"),
         ({"limit": ["n3"]}, "without --limit"),
@@ -123,5 +137,7 @@ def test_the_controller_is_checked_once_the_rules_exist(monkeypatch: pytest.Monk
     monkeypatch.setattr(ports, "cut_off", lambda urls, _settings: dict.fromkeys(urls, "timed out"))
     hosts = inspected(managed=True)
     hosts["n3"]["_holdfast_node_seen"]["running"] = False
-    with pytest.raises(RaftError, match=r"controller cannot reach https://n3:8200 of n3 \(timed out\); only firewall rules"):
+    with pytest.raises(
+        RaftError, match=r"controller cannot reach https://n3:8200 of n3 \(timed out\); only firewall rules"
+    ):
         ports.verdict(plan(hosts=hosts), Servers(), built(hosts, {}))

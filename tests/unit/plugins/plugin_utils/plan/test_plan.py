@@ -36,7 +36,9 @@ def test_empty_variables_count_as_unset() -> None:
         ({"holdfast_secrets_dir": "/s"}, {}, "/s/init.json", [], False),
     ],
 )
-def test_the_token_source_is_selected(given: dict[str, t.Any], env: dict[str, str], file: str, command: list[str], apart: bool) -> None:
+def test_the_token_source_is_selected(
+    given: dict[str, t.Any], env: dict[str, str], file: str, command: list[str], apart: bool
+) -> None:
     keys = plan(**given, env=env).paths.keys
     assert (keys.token_file, keys.token_command, keys.apart) == (file, command, apart)
 
@@ -57,7 +59,13 @@ def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
         ({"holdfast_ca_cert": "", "holdfast_pki": "no"}, {"BAO_CACERT": "/awx.pem"}, "", "", False),
         ({"holdfast_pki": "no"}, {}, "", "", False),
         ({"holdfast_service": "vault"}, {}, "", "", False),
-        ({"holdfast_service": "vault", "holdfast_pki_dir": "/p"}, {"VAULT_CACERT": "/awx.pem"}, "/p/ca.pem", "/awx.pem", False),
+        (
+            {"holdfast_service": "vault", "holdfast_pki_dir": "/p"},
+            {"VAULT_CACERT": "/awx.pem"},
+            "/p/ca.pem",
+            "/awx.pem",
+            False,
+        ),
     ],
 )
 def test_the_ca_is_selected(given: dict[str, t.Any], env: dict[str, str], ca: str, trusted: str, own: bool) -> None:
@@ -89,12 +97,16 @@ def test_removed_and_retired_hosts_are_identified(hosts: dict[str, t.Any], remov
 
 
 def test_a_role_only_variable_is_refused() -> None:
-    with pytest.raises(AnsibleFilterError, match="host n1: holdfast_node_storage is for the role alone, use holdfast_storage"):
+    with pytest.raises(
+        AnsibleFilterError, match="host n1: holdfast_node_storage is for the role alone, use holdfast_storage"
+    ):
         plan(hosts={"n1": {"holdfast_node_storage": "postgresql"}}).described()
 
 
 def test_node_ids_map_to_hosts_and_urls() -> None:
-    found = plan(hosts={"a": {"holdfast_node_instance": "one", "holdfast_node_become": "no"}, "b": {}}).named({"b": "sec-2"})
+    found = plan(hosts={"a": {"holdfast_node_instance": "one", "holdfast_node_become": "no"}, "b": {}}).named(
+        {"b": "sec-2"}
+    )
     assert found["url_of"] == {"a": "https://a:8200", "sec-2": "https://b:8200"}
     assert found["host_of"] == {"a": "a", "sec-2": "b"}
     sides = [(member["turn_file"], member["become"]) for member in found["members"].values()]
@@ -103,14 +115,20 @@ def test_node_ids_map_to_hosts_and_urls() -> None:
 
 def test_false_and_decimal_values_are_normalised() -> None:
     """A playbook's own variables use false for unset, and may write integers with a decimal point."""
-    given = plan(holdfast_service=False, holdfast_ca_cert=False, holdfast_wait_timeout="120.0", holdfast_secret_shares=5.0)
+    given = plan(
+        holdfast_service=False, holdfast_ca_cert=False, holdfast_wait_timeout="120.0", holdfast_secret_shares=5.0
+    )
     assert (given.service, given.variables.number("holdfast_wait_timeout", 1)) == ("", 120)
     assert given.paths.certificates.own_ca
 
 
 def test_a_host_marked_for_removal_is_still_sealed() -> None:
     """It remains a member until the shrink playbook has run."""
-    assert plan("seal", holdfast_remove="n3").described()["here"] == ["https://n1:8200", "https://n2:8200", "https://n3:8200"]
+    assert plan("seal", holdfast_remove="n3").described()["here"] == [
+        "https://n1:8200",
+        "https://n2:8200",
+        "https://n3:8200",
+    ]
     assert plan("seal", holdfast_remove="n3", limit=["n3"]).described()["here"] == ["https://n3:8200"]
 
 

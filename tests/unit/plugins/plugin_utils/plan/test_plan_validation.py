@@ -21,7 +21,11 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("build", {"hosts": SAME}, "a (holdfast_node_id x) and b (holdfast_node_id x)"),
     ("build", {"limit": ["n1"], "holdfast_pki_new_ca": "yes"}, "the play leaves out n2, n3"),
     ("build", {"holdfast_service": "vault"}, "holdfast_service=vault"),
-    ("build", {"holdfast_seal": {"static": {}}, "holdfast_pgp_keys": "a.asc"}, "with the playbook rekey and -e holdfast_pgp_keys"),
+    (
+        "build",
+        {"holdfast_seal": {"static": {}}, "holdfast_pgp_keys": "a.asc"},
+        "with the playbook rekey and -e holdfast_pgp_keys",
+    ),
     ("build", {"holdfast_seal": '{"static": {}}'}, ""),  # The role reports this error.
     ("rolling_restart", {"holdfast_service": "vault"}, ""),
     (
@@ -45,19 +49,35 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("shrink", {"holdfast_remove": "n1 n2 n3"}, "leave at least one of the group holdfast"),
     (
         "shrink",
-        {"hosts": {"n1": {}, "m1": {"holdfast_cluster_name": "other"}}, "groups": {"others": ["m1"]}, "holdfast_remove": "m1"},
+        {
+            "hosts": {"n1": {}, "m1": {"holdfast_cluster_name": "other"}},
+            "groups": {"others": ["m1"]},
+            "holdfast_remove": "m1",
+        },
         "m1: not of the cluster holdfast, whose group is holdfast, but of another one",
     ),
     ("restore", {}, "Name the file of a snapshot: -e holdfast_snapshot_file=FILE"),
-    ("restore", {"holdfast_snapshot_file": "/no.snap"}, "There is no file /no.snap on this controller; nothing was restored. Name"),
+    (
+        "restore",
+        {"holdfast_snapshot_file": "/no.snap"},
+        "There is no file /no.snap on this controller; nothing was restored. Name",
+    ),
     ("restore", {"holdfast_result_snapshot": __file__}, ""),
     ("restore", STORED, ""),
     ("restore", {**STORED, "holdfast_restore_from": ""}, "use -e holdfast_restore_from=latest"),
-    ("restore", {**STORED, "holdfast_restore_from": "yesterday.snap"}, "must be latest, a cluster ID, or a stored name"),
+    (
+        "restore",
+        {**STORED, "holdfast_restore_from": "yesterday.snap"},
+        "must be latest, a cluster ID, or a stored name",
+    ),
     ("restore", {**STORED, "holdfast_snapshot_schedule": False}, "needs the target in holdfast_snapshot_schedule"),
     ("restore", {**STORED, "holdfast_snapshot_file": __file__}, "Set only one of them"),
     ("restore", {**STORED, "holdfast_restore_shares_file": "/no.json"}, "There is no file /no.json"),
-    ("restore", {"holdfast_snapshot_file": __file__, "holdfast_confirm": "other"}, "This is the cluster holdfast, not other"),
+    (
+        "restore",
+        {"holdfast_snapshot_file": __file__, "holdfast_confirm": "other"},
+        "This is the cluster holdfast, not other",
+    ),
     ("clean", {}, "All data of the cluster holdfast would be lost; to confirm, set holdfast_clean=holdfast"),
     ("clean", {"holdfast_clean": 2026, "holdfast_cluster_name": "2026"}, ""),
     ("clean", {"holdfast_clean": "holdfast", "limit": ["n2"]}, "the play leaves out n1, n3; nothing was removed"),
@@ -88,7 +108,9 @@ def test_invalid_input_is_refused(playbook: str, given: dict[str, t.Any], text: 
 def test_the_newest_snapshot_is_named(tmp_path: pathlib.Path) -> None:
     for name in ("holdfast-1.snap", "holdfast-2.snap", "other-3.snap"):
         (tmp_path / name).touch()
-    assert first_error(plan("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(f"The newest here is {tmp_path}/holdfast-2.snap")
+    assert first_error(plan("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(
+        f"The newest here is {tmp_path}/holdfast-2.snap"
+    )
 
 
 def test_an_encrypted_seal_key_is_not_rotated_without_its_password(tmp_path: pathlib.Path) -> None:

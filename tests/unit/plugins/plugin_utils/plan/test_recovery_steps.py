@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of how recover_quorum turns the hosts' reports into a plan. test_recovery_rules.py tests the rules themselves."""
+"""Tests of how recover_quorum turns the hosts' reports into a plan.
+
+test_recovery_rules.py tests the rules themselves.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,14 @@ def data(term=2, index=100, **other):
         **dict.fromkeys(("node_id", "cluster_addr", "cluster_name", "damage", "copy"), ""),
         **dict.fromkeys(("auto_unseal", "removed", "peers_pending", "unsupported", "initializes_itself"), False),
         **{"data_dir": "/data", "installed": True, "recoverable": True, "cluster_id": "c1", "size": 10, "free": 100},
-        **{"last_term": term, "last_index": index, "members": voters(*NAMES), "old_position": [0, 0], "recovery": None, "listening": []},
+        **{
+            "last_term": term,
+            "last_index": index,
+            "members": voters(*NAMES),
+            "old_position": [0, 0],
+            "recovery": None,
+            "listening": [],
+        },
         **other,
     }
 
@@ -55,16 +65,24 @@ class Recovery:
 
     def run(self, name, **answers):
         self.servers = Servers(**answers)
-        self.result = step("recover_quorum", name)(plan("recover_quorum", hosts=self.hosts, **self.variables), self.servers, self.result)
+        self.result = step("recover_quorum", name)(
+            plan("recover_quorum", hosts=self.hosts, **self.variables), self.servers, self.result
+        )
         return self.result
 
     def plan(self, elsewhere=None, **statuses):
-        """Make the first plan. `statuses` changes the status of servers, and `elsewhere` is that of a server outside the inventory."""
+        """Make the first plan.
+
+        `statuses` changes the status of servers, and `elsewhere` is that of a server outside the inventory.
+        """
         down = {"reachable": False, "storage_type": ""}
         nodes = [
-            status(name, **statuses.get(name, {} if values["_hf_data"].get("members") else down)) for name, values in self.hosts.items()
+            status(name, **statuses.get(name, {} if values["_hf_data"].get("members") else down))
+            for name, values in self.hosts.items()
         ]
-        return self.run("plan", raft_info=[{"nodes": nodes}, {"nodes": [elsewhere]}], raft_preflight={"certificates_due": False})
+        return self.run(
+            "plan", raft_info=[{"nodes": nodes}, {"nodes": [elsewhere]}], raft_preflight={"certificates_due": False}
+        )
 
     def stop(self, **reports):
         """Make the second plan, after the servers have stopped with these logs."""
@@ -75,7 +93,12 @@ class Recovery:
     def verify(self, members, sealed=(), new=(), foreign=(), name="verify"):
         self.result = {**plan(hosts=self.hosts, **self.variables).described(), **self.result}
         nodes = [
-            status(host, sealed=host in (*sealed, *new), initialized=host not in new, cluster_id="c2" if host in foreign else "c1")
+            status(
+                host,
+                sealed=host in (*sealed, *new),
+                initialized=host not in new,
+                cluster_id="c2" if host in foreign else "c1",
+            )
             for host in self.result["starting"]
         ]
         info = {"nodes": nodes, "members": members, "leader": "https://n1:8200", "membership_error": "no leader"}
@@ -112,7 +135,12 @@ def test_a_write_just_before_the_stop_changes_the_survivor():
     first = run.plan()
     assert first["recovering"] == ["n1"]
     found = run.stop(n1=data(), n2=data(index=101))
-    assert (found["survivor"]["node_id"], found["recovering"], found["emptied"], found["joining"]) == ("n2", ["n2"], ["n1"], ["n1"])
+    assert (found["survivor"]["node_id"], found["recovering"], found["emptied"], found["joining"]) == (
+        "n2",
+        ["n2"],
+        ["n1"],
+        ["n1"],
+    )
     assert found["join_keys"] == first["join_keys"]
 
 
@@ -141,7 +169,11 @@ def test_a_lost_host_that_responds_is_emptied_and_not_started():
     run = Recovery(n3=data(index=90, removed=True))
     assert run.run("read") == {"everybody": list(NAMES)}
     found = run.plan()
-    assert (found["emptied"], found["starting"], found["survivor"]["absent"]) == (["n2", "n3"], ["n1", "n2"], ["n4", "n5"])
+    assert (found["emptied"], found["starting"], found["survivor"]["absent"]) == (
+        ["n2", "n3"],
+        ["n1", "n2"],
+        ["n4", "n5"],
+    )
     assert [host["host"] for host in run.servers.asked[-1][1]["hosts"]] == ["n1", "n2"]
     wipe, take_out = found["recovery_warnings"]
     assert wipe.startswith("WARNING: Wipe the data directory of n4, n5 before")
@@ -152,7 +184,9 @@ def test_a_lost_host_that_responds_is_emptied_and_not_started():
 def test_only_a_managed_host_gets_a_new_server(variables, starting):
     found = Recovery(variables, n2=empty(installed=False)).plan()
     assert found["starting"] == starting
-    assert any("No service bao is installed on n2" in warning for warning in found["recovery_warnings"]) == bool(variables)
+    assert any("No service bao is installed on n2" in warning for warning in found["recovery_warnings"]) == bool(
+        variables
+    )
 
 
 @pytest.mark.parametrize(
@@ -171,8 +205,16 @@ def test_only_a_managed_host_gets_a_new_server(variables, starting):
         ({}, {"n1": data(recoverable=False)}, "since version 0.3"),
         ({"holdfast_seal": {"static": {}}}, {}, "need the seal key"),
         (UNMANAGED, {"n2": data(installed=False)}, "n2 has data, but no service"),
-        (UNMANAGED, {"n1": data(cluster_id="", members=voters("a", "b", "c")), "n2": empty()}, "in its log are a, b, c"),
-        (UNMANAGED, {"n1": data(cluster_id="", node_id="template"), "n2": empty()}, "n1 seems to have the node ID template"),
+        (
+            UNMANAGED,
+            {"n1": data(cluster_id="", members=voters("a", "b", "c")), "n2": empty()},
+            "in its log are a, b, c",
+        ),
+        (
+            UNMANAGED,
+            {"n1": data(cluster_id="", node_id="template"), "n2": empty()},
+            "n1 seems to have the node ID template",
+        ),
         (UNMANAGED, {"n1": data(node_id="n2"), "n2": data(node_id="n2")}, "n1 seems to have the same node ID as n2"),
         (UNMANAGED, {"n2": data(initializes_itself=True)}, "The configuration of n2 has an initialize block"),
         (UNMANAGED, {"n2": empty(initializes_itself=True)}, "The configuration of n2 has an initialize block"),
@@ -188,12 +230,19 @@ def test_an_unsafe_recovery_is_refused(variables, reports, message):
     ("seen", "message"),
     [
         ({"server": "holdfast", "version": "0.2.0"}, "since version 0.3"),
-        ({"seal": {"configured": {}, "wanted": {"transit": {"disabled": False}}}}, "has the seal shamir, and holdfast_seal asks for"),
+        (
+            {"seal": {"configured": {}, "wanted": {"transit": {"disabled": False}}}},
+            "has the seal shamir, and holdfast_seal asks for",
+        ),
     ],
 )
 def test_the_survivor_must_be_able_to_start(seen, message):
     run = Recovery()
-    run.hosts["n1"]["_holdfast_node_seen"] = {"server": "holdfast", "version": "0.3.0", "seal": {"configured": {}, "wanted": {}}}
+    run.hosts["n1"]["_holdfast_node_seen"] = {
+        "server": "holdfast",
+        "version": "0.3.0",
+        "seal": {"configured": {}, "wanted": {}},
+    }
     assert run.plan()["stage"] == "recover"
     run = Recovery()
     run.hosts["n1"]["_holdfast_node_seen"] = seen
@@ -205,7 +254,10 @@ def test_the_survivor_must_be_able_to_start(seen, message):
     ("statuses", "message"),
     [
         ({"n2": {"is_leader": True}}, "because n2 is its leader"),
-        ({"n1": {"leader_address": "https://n9:8200"}, "elsewhere": status("n9", is_leader=True)}, "because https://n9:8200 is its leader"),
+        (
+            {"n1": {"leader_address": "https://n9:8200"}, "elsewhere": status("n9", is_leader=True)},
+            "because https://n9:8200 is its leader",
+        ),
         ({"n1": {"storage_type": "postgresql"}}, "recovers only Raft storage"),
         ({"n2": {}}, "An unsealed server responds at https://n2:8200, but n2 has no data in /data"),
     ],
@@ -219,7 +271,10 @@ def test_the_running_servers_can_forbid_a_recovery(statuses, message):
     "statuses",
     [
         pytest.param({"n1": {"leader_address": "https://n3:8200"}}, id="a lost leader is still named"),
-        pytest.param({"n1": {"leader_address": "https://n9:8200"}, "elsewhere": status("n9")}, id="so is one outside the inventory"),
+        pytest.param(
+            {"n1": {"leader_address": "https://n9:8200"}, "elsewhere": status("n9")},
+            id="so is one outside the inventory",
+        ),
         pytest.param({"n2": {"sealed": True}}, id="a wiped server runs"),
         pytest.param({"n3": {}}, id="a lost host's server responds"),
     ],
@@ -228,10 +283,14 @@ def test_only_a_servers_own_claim_makes_it_the_leader(statuses):
     run = Recovery(n2=empty())
     assert run.plan(**statuses)["stage"] == "recover"
     for options in (options for module, options in run.servers.asked if module == "raft_info"):
-        assert (options["token"], options["token_file"], options["token_command"]) == ("", "", []), "the server is not verified"
+        assert (options["token"], options["token_file"], options["token_command"]) == ("", "", []), (
+            "the server is not verified"
+        )
 
 
-@pytest.mark.parametrize("n1", [data(members=voters("n1"), recovery=INTERRUPTED), data(peers_pending=True, recovery=INTERRUPTED)])
+@pytest.mark.parametrize(
+    "n1", [data(members=voters("n1"), recovery=INTERRUPTED), data(peers_pending=True, recovery=INTERRUPTED)]
+)
 def test_an_interrupted_recovery_is_continued_and_not_repeated(n1):
     run = Recovery({"holdfast_remove": "n4,n5"}, n1=n1, n2=empty(), n3=data(9, 900))
     for found in (run.plan(), run.stop(n3=data(9, 900))):
@@ -240,7 +299,9 @@ def test_an_interrupted_recovery_is_continued_and_not_repeated(n1):
 
 
 def test_an_old_leader_beside_the_recovered_one_is_reported():
-    run = Recovery({"holdfast_remove": "n4,n5"}, n1=data(members=voters("n1"), recovery=INTERRUPTED), n2=empty(), n3=data())
+    run = Recovery(
+        {"holdfast_remove": "n4,n5"}, n1=data(members=voters("n1"), recovery=INTERRUPTED), n2=empty(), n3=data()
+    )
     with pytest.raises(RaftError, match="n3 leads the old cluster"):
         run.plan(n1={"is_leader": True}, n3={"is_leader": True})
 
@@ -268,7 +329,10 @@ def test_a_finished_recovery_changes_nothing():
     ],
 )
 def test_the_survivor_keeps_its_identity(variables, of_host, report, survivor):
-    members = [{"node_id": name, "address": address, "voter": True} for name, address in (("a", "n1:8201"), ("b", "10.0.0.2:9201"))]
+    members = [
+        {"node_id": name, "address": address, "voter": True}
+        for name, address in (("a", "n1:8201"), ("b", "10.0.0.2:9201"))
+    ]
     run = Recovery(variables, n1=data(members=members, **report), n2=empty())
     run.hosts["n1"].update(of_host)
     found = run.plan()["survivor"]
@@ -294,7 +358,12 @@ def test_the_unseal_keys_are_checked_before_a_server_stops(variables, auto_unsea
 
 @pytest.mark.parametrize(("auto_unseal", "command"), [(False, ["pass"]), (True, [])])
 def test_a_key_command_runs_only_if_the_servers_need_keys(auto_unseal, command):
-    assert Recovery({"holdfast_shares_command": "pass"}, n1=data(auto_unseal=auto_unseal)).plan()["join_keys"]["shares_command"] == command
+    assert (
+        Recovery({"holdfast_shares_command": "pass"}, n1=data(auto_unseal=auto_unseal)).plan()["join_keys"][
+            "shares_command"
+        ]
+        == command
+    )
 
 
 def test_an_unmanaged_cluster_may_have_any_name():
@@ -312,7 +381,9 @@ def test_a_leader_in_the_inventory_counts_whatever_the_others_name():
 
 def test_a_seal_key_on_the_controller_is_enough(tmp_path):
     (tmp_path / "seal.key").touch()
-    assert Recovery({"holdfast_seal": {"static": {}}, "holdfast_secrets_dir": str(tmp_path)}).plan()["stage"] == "recover"
+    assert (
+        Recovery({"holdfast_seal": {"static": {}}, "holdfast_secrets_dir": str(tmp_path)}).plan()["stage"] == "recover"
+    )
 
 
 @pytest.mark.parametrize(
@@ -345,7 +416,11 @@ def test_a_started_server_joins_under_the_node_id_that_it_reports():
     run.stop(n2=empty())
     run.hosts["n2"]["_hf_started"] = empty(node_id="generated")
     found = run.verify(voters("n1", "generated"))
-    assert (found["voters"], found["host_of"], found["first"]) == (["n1", "generated"], {"n1": "n1", "generated": "n2"}, "https://n1:8200")
+    assert (found["voters"], found["host_of"], found["first"]) == (
+        ["n1", "generated"],
+        {"n1": "n1", "generated": "n2"},
+        "https://n1:8200",
+    )
     assert dict(run.servers.asked)["raft_peer"]["node_ids"] == ["n1"]
 
 

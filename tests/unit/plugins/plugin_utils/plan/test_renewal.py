@@ -22,7 +22,9 @@ def renew(tmp_path):
 
     def planned(of_host=(), **given):
         hosts = {"n1": {"_holdfast_node_seen": seen, **dict(of_host)}, "n2": {}}
-        return renew_certificates.renew(plan("renew_certificates", holdfast_home=str(tmp_path), hosts=hosts, **given), Servers(), {})
+        return renew_certificates.renew(
+            plan("renew_certificates", holdfast_home=str(tmp_path), hosts=hosts, **given), Servers(), {}
+        )
 
     return planned
 

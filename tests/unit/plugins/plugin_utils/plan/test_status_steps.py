@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of when the playbook status fails, and of what it sends to the servers. The real modules run on a fake cluster."""
+"""Tests of when the playbook status fails, and of what it sends to the servers.
+
+The real modules run on a fake cluster.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 @pytest.fixture
 def cluster(lab, tmp_path, monkeypatch):
     """Provide a healthy cluster, whose keys and CA are on the controller."""
-    monkeypatch.setattr(show, "constants", mock.Mock())  # The settings of Ansible's output exist only in a playbook run.
+    # The settings of Ansible's output exist only in a playbook run.
+    monkeypatch.setattr(show, "constants", mock.Mock())
     found = lab.cluster(*HOSTS)
     for directory in ("secrets", "pki"):
         (tmp_path / directory).mkdir()
@@ -41,9 +45,16 @@ def shown(lab, home, playbook="status", **variables):
     def module(name, tolerate=False, **options):
         main = importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.{name}").main
         options.update({"probe": False} if name == "raft_info" else {})  # A fake server has no cluster port.
-        return run_module(main, {key: value for key, value in with_api_defaults(name, options, run.api()).items() if value is not None})
+        return run_module(
+            main,
+            {key: value for key, value in with_api_defaults(name, options, run.api()).items() if value is not None},
+        )
 
-    planned = {"versions": [], **run.described(), **(step(playbook, "plan")(run, module, {}) if playbook == "status" else {})}
+    planned = {
+        "versions": [],
+        **run.described(),
+        **(step(playbook, "plan")(run, module, {}) if playbook == "status" else {}),
+    }
     return {**planned, **step(playbook, "show")(run, module, planned)}
 
 

@@ -11,8 +11,24 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, drill, rekey, restore, show, shrink, snapshot
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, JUDGED, URLS, Servers, members, plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
+    build,
+    clean,
+    drill,
+    rekey,
+    restore,
+    show,
+    shrink,
+    snapshot,
+)
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    HOSTS,
+    JUDGED,
+    URLS,
+    Servers,
+    members,
+    plan,
+)
 
 
 @pytest.mark.parametrize(
@@ -61,7 +77,9 @@ def test_only_holdfast_servers_join_in_parallel(server: str, given: dict[str, t.
         ({"running": False, "planned": [], "restart": False}, False, True),
     ],
 )
-def test_a_host_that_is_up_to_date_is_not_visited_again(seen: ModuleResult, certificates_due: bool, installs: bool) -> None:
+def test_a_host_that_is_up_to_date_is_not_visited_again(
+    seen: ModuleResult, certificates_due: bool, installs: bool
+) -> None:
     servers = Servers(raft_preflight={**JUDGED, "certificates_due": certificates_due})
     found = build.build(plan(hosts={"n1": {"_holdfast_node_seen": seen}}), servers, {})
     assert ("n1" in found["installing"]) is installs
@@ -92,7 +110,9 @@ def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
 def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, force: str, options: ModuleResult) -> None:
     run_module = Servers(raft_preflight=JUDGED)
     found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), run_module, {})
-    assert {name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]} == options
+    assert {
+        name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]
+    } == options
     assert run_module.asked[0][1]["pki"] == found["pki"]
 
 
@@ -107,7 +127,11 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
         ({"joining": ["n2"]}, {}, "n2: not members yet. Nothing was restarted; use the playbook build first"),
         ({"joining": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS}, "let them join first"),
         ({"unsealing": ["n2"]}, {}, ""),
-        ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS}, "start bao there and unseal the server first"),
+        (
+            {"unsealing": ["n2"]},
+            {"holdfast_service": "bao", "hosts": OTHERS},
+            "start bao there and unseal the server first",
+        ),
         ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS, "holdfast_leave_sealed": "yes"}, ""),
         ({"failing_seal": ["n2"]}, {}, "n2: the seal does not work, so a restart would leave the server sealed"),
         ({"failing_seal": ["n2"]}, {"holdfast_force": "yes"}, ""),
@@ -150,7 +174,10 @@ def test_shrink_selects_the_servers_to_remove_and_wipe(
 
 @pytest.mark.parametrize(
     ("there", "text"),
-    [((), "The membership cannot be read: nobody leads"), (("n1", "n2", "n3"), "only n1 would be left, so that one lost disk")],
+    [
+        ((), "The membership cannot be read: nobody leads"),
+        (("n1", "n2", "n3"), "only n1 would be left, so that one lost disk"),
+    ],
 )
 def test_unsafe_removals_are_refused(there: tuple[str, ...], text: str) -> None:
     with pytest.raises(RaftError, match=text):
@@ -162,14 +189,22 @@ def test_unsafe_removals_are_refused(there: tuple[str, ...], text: str) -> None:
     [("https://n1:8200", False, False), ("https://m1:8200", False, True), ("", False, True), ("", True, False)],
     ids=["noted", "of another cluster", "unknown", "tried"],
 )
-def test_clean_keeps_keys_that_belong_to_another_cluster(tmp_path: pathlib.Path, noted: str, known: bool, keeps: bool) -> None:
+def test_clean_keeps_keys_that_belong_to_another_cluster(
+    tmp_path: pathlib.Path, noted: str, known: bool, keeps: bool
+) -> None:
     shares = tmp_path / "init.json"
     shares.touch()
     if noted:
         (tmp_path / "init.json.lock").write_text(noted)
     (tmp_path / "ca.pem").touch()
-    given = {"holdfast_shares_file": str(shares), "holdfast_ca_cert": str(tmp_path / "ca.pem"), "holdfast_home": str(tmp_path)}
-    run_module = Servers(raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []})
+    given = {
+        "holdfast_shares_file": str(shares),
+        "holdfast_ca_cert": str(tmp_path / "ca.pem"),
+        "holdfast_home": str(tmp_path),
+    }
+    run_module = Servers(
+        raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []}
+    )
     found = clean.clean(plan("clean", **given), run_module, {"everybody": ["n1", "n2", "n3"]})
     assert found["keeps"] == keeps
     left = clean.controller_files(plan("clean", **given), run_module, found)
@@ -178,7 +213,9 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(tmp_path: pathlib.Path,
 
 
 def test_keys_that_a_server_still_needs_are_kept() -> None:
-    needing = Servers(raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]})
+    needing = Servers(
+        raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]}
+    )
     with pytest.raises(RaftError, match="https://n3:8200: an initialised server still responds there"):
         clean.controller_files(plan("clean"), needing, {"needing": URLS, "keeps": False, "owners": []})
 
@@ -206,7 +243,9 @@ def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> 
         ({"holdfast_token": "s.a"}, [{"failed": True}], False, False),
     ],
 )
-def test_a_restore_selects_the_token_to_continue_with(given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool) -> None:
+def test_a_restore_selects_the_token_to_continue_with(
+    given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool
+) -> None:
     found = restore.restore(plan("restore", **given), Servers(raft_info=list(answers)), {})
     assert (found["kept_token"], found["own_token"]) == (kept, own)
     assert found["api"]["token_file"].endswith("init.json") == (kept or not given)
@@ -218,9 +257,13 @@ def test_the_seal_key_is_generated_once(tmp_path: pathlib.Path) -> None:
     wish = {"holdfast_secrets_dir": str(tmp_path), "holdfast_seal": {"static": {}}}
     new, there = Servers(raft_preflight=JUDGED), Servers(raft_preflight={**JUDGED, "automatic": True})
     assert build.build(plan(**wish), new, {})["seal_key_due"], "also where the servers had shares until now"
-    with pytest.raises(RaftError, match=r"seal\.key is not on this controller, .* Copy it from the controller that built the cluster"):
+    with pytest.raises(
+        RaftError, match=r"seal\.key is not on this controller, .* Copy it from the controller that built the cluster"
+    ):
         build.build(plan(**wish), there, {})
-    assert build.build(plan(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {})["seal_key_due"]
+    assert build.build(plan(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {})[
+        "seal_key_due"
+    ]
     (tmp_path / "seal.key").write_text("00")
     assert not build.build(plan(**wish), new, {})["seal_key_due"]
     assert not build.build(plan(**wish), there, {})["seal_key_due"]
@@ -254,7 +297,9 @@ def test_audit_devices_are_enabled_through_the_api_only_where_needed(
         ({"backup_file": None}, False, r"before-restore-\d{8}T\d{6}Z"),
     ],
 )
-def test_replaced_keys_are_named_after_the_backup_that_they_open(result: dict[str, t.Any], resumed: bool, name: str) -> None:
+def test_replaced_keys_are_named_after_the_backup_that_they_open(
+    result: dict[str, t.Any], resumed: bool, name: str
+) -> None:
     found = restore.outcome(plan("restore", result=result), Servers(), {"resumed": resumed})
     assert re.fullmatch(rf".*/old-keys/{name}\.keys\.json", found["old_keys_file"])
 
@@ -273,14 +318,20 @@ def test_check_mode_saves_no_backup_in_a_directory_that_it_did_not_create(tmp_pa
     assert planned(check_mode=True) == ([str(directory)], True)
 
 
-@pytest.mark.parametrize(("value", "disabled"), [(True, True), ("True", True), (1, True), ("t", True), (False, False), (None, False)])
+@pytest.mark.parametrize(
+    ("value", "disabled"), [(True, True), ("True", True), (1, True), ("t", True), (False, False), (None, False)]
+)
 def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled: bool) -> None:
     assert plan(holdfast_seal={"transit": {"disabled": value}}).described()["leaves_a_seal"] is disabled
 
 
 @pytest.mark.parametrize(
     ("result", "said"),
-    [({"index": 7, "size": 90}, "/s/a: index 7, 90 bytes of state"), ({"entries": 4}, "/s/a: 4 entries"), ({"changed": True}, "")],
+    [
+        ({"index": 7, "size": 90}, "/s/a: index 7, 90 bytes of state"),
+        ({"entries": 4}, "/s/a: 4 entries"),
+        ({"changed": True}, ""),
+    ],
     ids=["snapshot", "dump", "check mode"],
 )
 def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
@@ -289,7 +340,8 @@ def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("files", "advice"), [(["/a", "/b"], "their encrypted share: /a, /b."), ([], "one of the unseal keys in /home/ada/prod/secrets/")]
+    ("files", "advice"),
+    [(["/a", "/b"], "their encrypted share: /a, /b."), ([], "one of the unseal keys in /home/ada/prod/secrets/")],
 )
 def test_key_holders_are_told_where_their_keys_are(files: list[str], advice: str) -> None:
     earlier = {"first": URLS[0], "new_cluster": {"secret_threshold": 3}}
@@ -308,15 +360,22 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
 
 @pytest.mark.parametrize(
     ("given", "description", "timeout"),
-    [({"awx_job_id": 7}, "job 7 of AWX", 120), ({"_hf_user": "ada", "holdfast_wait_timeout": 5}, "a playbook of ada on ", 40)],
+    [
+        ({"awx_job_id": 7}, "job 7 of AWX", 120),
+        ({"_hf_user": "ada", "holdfast_wait_timeout": 5}, "a playbook of ada on ", 40),
+    ],
 )
-def test_the_restart_lock_names_the_run_and_outlasts_another_run(given: dict[str, t.Any], description: str, timeout: int) -> None:
+def test_the_restart_lock_names_the_run_and_outlasts_another_run(
+    given: dict[str, t.Any], description: str, timeout: int
+) -> None:
     turn = build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["turn"]
     assert turn["description"].startswith(description)
     assert turn["timeout"] == timeout
 
 
-@pytest.mark.parametrize(("given", "shares_file"), [({}, "/home/ada/prod/secrets/init.json"), ({"holdfast_leave_sealed": True}, "")])
+@pytest.mark.parametrize(
+    ("given", "shares_file"), [({}, "/home/ada/prod/secrets/init.json"), ({"holdfast_leave_sealed": True}, "")]
+)
 def test_joining_servers_get_no_keys_if_the_key_holders_unseal(given: dict[str, t.Any], shares_file: str) -> None:
     assert build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
 
@@ -330,10 +389,14 @@ def test_joining_servers_get_no_keys_if_the_key_holders_unseal(given: dict[str, 
         ("-----BEGIN PGP MESSAGE-----\n", {}, False),
     ],
 )
-def test_status_tries_only_keys_that_need_no_prompt(tmp_path: pathlib.Path, content: str, given: dict[str, str], tried: bool) -> None:
+def test_status_tries_only_keys_that_need_no_prompt(
+    tmp_path: pathlib.Path, content: str, given: dict[str, str], tried: bool
+) -> None:
     path = tmp_path / "init.json"
     path.write_text(content)
-    assert show._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (str(path) if tried else "")
+    assert show._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (
+        str(path) if tried else ""
+    )
 
 
 def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
@@ -348,18 +411,27 @@ def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
     [
         (("n1", "n2", "n3"), {"holdfast_remove": "n3"}, []),
         (("n1", "n2"), {"holdfast_remove": "n2", "hosts": {"n1": {}, "n2": {}}}, []),
-        (("n1", "n2", "n3"), {"holdfast_remove": "n3", "holdfast_wipe": False}, ["n3 leaves the cluster, but holdfast_wipe is false"]),
+        (
+            ("n1", "n2", "n3"),
+            {"holdfast_remove": "n3", "holdfast_wipe": False},
+            ["n3 leaves the cluster, but holdfast_wipe is false"],
+        ),
         (("n1", "n2", "n3", "n4"), {}, ["n4 (n4:8201) leaves the cluster but is not in the inventory"]),
     ],
 )
-def test_shrink_warns_about_data_that_stays(there: tuple[str, ...], given: dict[str, t.Any], warnings: list[str]) -> None:
+def test_shrink_warns_about_data_that_stays(
+    there: tuple[str, ...], given: dict[str, t.Any], warnings: list[str]
+) -> None:
     found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
-    assert [warning.partition(", so ")[0] for warning in found["removal_warnings"]] == [f"WARNING: {text}" for text in warnings]
+    assert [warning.partition(", so ")[0] for warning in found["removal_warnings"]] == [
+        f"WARNING: {text}" for text in warnings
+    ]
     assert bool(found["still_listed"]) == ("holdfast_remove" in given)
 
 
 @pytest.mark.parametrize(
-    ("given", "warns"), [({}, True), ({"holdfast_service": "bao"}, False), ({"holdfast_service": "bao", "holdfast_wipe": False}, True)]
+    ("given", "warns"),
+    [({}, True), ({"holdfast_service": "bao"}, False), ({"holdfast_service": "bao", "holdfast_wipe": False}, True)],
 )
 def test_shrink_warns_about_a_removed_server_that_keeps_answering(given: dict[str, t.Any], warns: bool) -> None:
     info = {**members(*HOSTS), "nodes": [{"url": URLS[2], "reachable": True, "sealed": False, "product": "OpenBao"}]}
@@ -388,10 +460,21 @@ def test_an_impossible_drill_fails_except_in_a_workflow(given: dict[str, t.Any])
 
 
 def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleResult:
-    """Plan a drill on a cluster in which n1 leads, n2 is down and n3 is a standby. The hosts in `failing` allow no login."""
+    """Plan a drill on a cluster in which n1 leads, n2 is down and n3 is a standby.
+
+    The hosts in `failing` allow no login.
+    """
     hosts = {host: {"_hf_host": {"error": "no login"} if host in failing else {}, **given} for host in HOSTS}
-    nodes = [{"is_leader": True, "reachable": True, "cluster_id": "a"}, {"cluster_id": ""}, {"reachable": True, "cluster_id": third_id}]
-    return dict(drill.drill(plan("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}))
+    nodes = [
+        {"is_leader": True, "reachable": True, "cluster_id": "a"},
+        {"cluster_id": ""},
+        {"reachable": True, "cluster_id": third_id},
+    ]
+    return dict(
+        drill.drill(
+            plan("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}
+        )
+    )
 
 
 def test_a_drill_spares_the_leader_and_does_not_guess_the_cluster() -> None:
@@ -407,16 +490,28 @@ SCHEDULED = {"holdfast_snapshot_schedule": {"to": "/backups"}}
 @pytest.mark.parametrize(
     ("given", "options"),
     [
-        ({}, {"path": "/home/ada/prod/snapshots", "shares_file": "/home/ada/prod/secrets/init.json", "package": "auto"}),
+        (
+            {},
+            {"path": "/home/ada/prod/snapshots", "shares_file": "/home/ada/prod/secrets/init.json", "package": "auto"},
+        ),
         (SCHEDULED, {"path": ""}),
         ({**SCHEDULED, "holdfast_snapshot_file": "/a.snap"}, {"path": "/a.snap"}),
         ({"holdfast_result_snapshot": "/a.snap"}, {"path": "/a.snap"}),
-        ({"holdfast_result_snapshot": "/a.snap", "holdfast_drill_from": "b"}, {"path": "/home/ada/prod/snapshots", "snapshot": "b"}),
+        (
+            {"holdfast_result_snapshot": "/a.snap", "holdfast_drill_from": "b"},
+            {"path": "/home/ada/prod/snapshots", "snapshot": "b"},
+        ),
         ({"holdfast_shares_command": "pass"}, {"shares_file": "", "shares_command": ["pass"]}),
-        ({"holdfast_shares_command": "pass", "holdfast_restore_shares_file": "/keys"}, {"shares_file": "/keys", "shares_command": []}),
+        (
+            {"holdfast_shares_command": "pass", "holdfast_restore_shares_file": "/keys"},
+            {"shares_file": "/keys", "shares_command": []},
+        ),
         ({"holdfast_service": "bao"}, {"package": ""}),
         ({"holdfast_extras": ["aws"]}, {"extras": ["aws"]}),
-        ({"holdfast_extras": ["aws"], "holdfast_node_extras": ["gcp"], "holdfast_pgp_keys": ["/a"]}, {"extras": ["gcp", "pgp"]}),
+        (
+            {"holdfast_extras": ["aws"], "holdfast_node_extras": ["gcp"], "holdfast_pgp_keys": ["/a"]},
+            {"extras": ["gcp", "pgp"]},
+        ),
         ({"holdfast_release": "/bao.zip"}, {"package": "/bao.zip"}),
     ],
 )

@@ -15,7 +15,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import KIN
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import shell_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.summary import Run, lines, next_steps
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show
-from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import EMPTY, LOST, NO_LEADER, SEALED, STOPPED, URL, evidence
+from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
+    EMPTY,
+    LOST,
+    NO_LEADER,
+    SEALED,
+    STOPPED,
+    URL,
+    evidence,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 URLS = list(URL.values())
@@ -37,28 +45,78 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         [". /env && bao status"],
     ),
     "with the web UI": ({"n1": STOPPED}, {"ui": True}, [f"\nweb UI: {URLS[1]}/ui/\n"], ["play build"]),
-    "never built": (everywhere(STOPPED), {"needed": ["/ca.pem"], "missing": ["/ca.pem"]}, ["cluster prod: not built yet"], ["play build"]),
+    "never built": (
+        everywhere(STOPPED),
+        {"needed": ["/ca.pem"], "missing": ["/ca.pem"]},
+        ["cluster prod: not built yet"],
+        ["play build"],
+    ),
     "all data is lost": (
         {**everywhere(EMPTY), "controller": {"has_keys": True}},
         {"has_keys": True},
         ["problem: no server is initialised, although", "Recover from a snapshot"],
         ["play status"],
     ),
-    "all processes ended": (everywhere(STOPPED), KEYS, [f"problem: n1 at {URLS[0]} is stopped", "  remedy: Start it"], ["play build"]),
-    "cannot be reached": (everywhere(LOST), {}, ["problem: no server can be reached from this controller"], ["play status"]),
+    "all processes ended": (
+        everywhere(STOPPED),
+        KEYS,
+        [f"problem: n1 at {URLS[0]} is stopped", "  remedy: Start it"],
+        ["play build"],
+    ),
+    "cannot be reached": (
+        everywhere(LOST),
+        {},
+        ["problem: no server can be reached from this controller"],
+        ["play status"],
+    ),
     "status does not advise itself": (everywhere(LOST), {"playbook": "status"}, ["remedy: Check the addresses"], []),
     "all sealed": (everywhere(SEALED), KEYS, [f"{URLS[0]} is sealed", "tolerance: unknown"], ["play unseal"]),
-    "one sealed": ({"n3": SEALED}, {"environment": "/env"}, ["prod, failure tolerance: 0", "follower  True   False"], ["play unseal"]),
-    "no token here": ({"controller": {"missing_files": ["/i"]}}, {}, ["but /i is not there", "BAO_TOKEN"], ["play status"]),
-    "neither CA nor token": ({"controller": {"missing_files": ["/a", "/b"]}}, {}, ["but /a and /b are not there"], ["play status"]),
-    "a restart is left": ({}, {"waiting": ["n2"]}, ["to be restarted, with the playbook rolling_restart: n2"], ["play rolling_restart"]),
+    "one sealed": (
+        {"n3": SEALED},
+        {"environment": "/env"},
+        ["prod, failure tolerance: 0", "follower  True   False"],
+        ["play unseal"],
+    ),
+    "no token here": (
+        {"controller": {"missing_files": ["/i"]}},
+        {},
+        ["but /i is not there", "BAO_TOKEN"],
+        ["play status"],
+    ),
+    "neither CA nor token": (
+        {"controller": {"missing_files": ["/a", "/b"]}},
+        {},
+        ["but /a and /b are not there"],
+        ["play status"],
+    ),
+    "a restart is left": (
+        {},
+        {"waiting": ["n2"]},
+        ["to be restarted, with the playbook rolling_restart: n2"],
+        ["play rolling_restart"],
+    ),
     "a host that is no member": ({"hosts": list(URL), "n4": EMPTY}, {}, ["is not initialised"], ["play build"]),
-    "a warning": ({"hosts": ["n1", "n2"]}, {}, ["is healthy", "WARNING: members that the inventory does not name: n3"], []),
+    "a warning": (
+        {"hosts": ["n1", "n2"]},
+        {},
+        ["is healthy", "WARNING: members that the inventory does not name: n3"],
+        [],
+    ),
     "a check was left out": ({}, {"not_checked": ["disks: denied"]}, ["is healthy", "not checked: disks: denied"], []),
-    "after an upgrade": ({}, {"before": OLDER}, ["version: 1.0 -> 2.0"], ["play upgrade -e holdfast_finish_upgrade=true"]),
+    "after an upgrade": (
+        {},
+        {"before": OLDER},
+        ["version: 1.0 -> 2.0"],
+        ["play upgrade -e holdfast_finish_upgrade=true"],
+    ),
     "after an upgrade without a rollback": ({}, {"before": OLDER, "finished": True}, ["version: 1.0 -> 2.0"], []),
     "an upgrade that changed nothing": ({}, {"before": [{"version": "2.0", "reachable": True}]}, [], []),
-    "an unmanaged server is stopped": ({**VAULT, "n3": STOPPED}, {"service": "vault"}, [], ["systemctl start vault", "play unseal"]),
+    "an unmanaged server is stopped": (
+        {**VAULT, "n3": STOPPED},
+        {"service": "vault"},
+        [],
+        ["systemctl start vault", "play unseal"],
+    ),
     "unmanaged servers that nobody has initialised": (
         {**VAULT, **everywhere(EMPTY)},
         {"service": "vault"},

@@ -45,7 +45,13 @@ def fetch(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     "options",
-    [{}, {"key": "{url}/key"}, {"mirror": "{url}"}, {"checksum": "sha256:{url}/" + LIST}, {"release": "{url}/" + ARCHIVE}],
+    [
+        {},
+        {"key": "{url}/key"},
+        {"mirror": "{url}"},
+        {"checksum": "sha256:{url}/" + LIST},
+        {"release": "{url}/" + ARCHIVE},
+    ],
 )
 def test_a_downloaded_key_must_be_the_publishers(fetch, options):
     with pytest.raises(Refused, match="signed with the key OTHER"):

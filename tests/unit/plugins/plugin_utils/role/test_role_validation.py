@@ -20,10 +20,21 @@ FINE: list[dict[str, t.Any]] = [
     ADDRESS,
     {"auto_join": "provider=dns host=a.example"},
     {**ADDRESS, "auto_join": "provider=aws region=eu tag_key=a tag_value=b"},
-    {"auto_join": "provider=dns host=a", "auto_join_scheme": "http", "auto_join_port": 8300, "leader_tls_servername": "a"},
+    {
+        "auto_join": "provider=dns host=a",
+        "auto_join_scheme": "http",
+        "auto_join_port": 8300,
+        "leader_tls_servername": "a",
+    },
     {"auto_join": "provider=dns host=a", "auto_join_port": "8300"},
     {**ADDRESS, "leader_ca_cert": PEM, "leader_client_cert": PEM, "leader_client_key_file": "/k"},
-    {**ADDRESS, "leader_ca_cert_file": "/a", "leader_client_cert_file": "/c", "leader_client_key_file": "/k", "auto_join": ""},
+    {
+        **ADDRESS,
+        "leader_ca_cert_file": "/a",
+        "leader_client_cert_file": "/c",
+        "leader_client_key_file": "/k",
+        "auto_join": "",
+    },
 ]
 WRONG: list[tuple[t.Any, str]] = [
     ("provider=dns", "it must be a list of dictionaries"),
@@ -39,8 +50,9 @@ WRONG: list[tuple[t.Any, str]] = [
     ([{"auto_join": "provider=dns host"}], "auto_join has a word without an equals sign after it"),
     (
         [{"auto_join": "provider=aws secret_access_key=planted"}],
-        "the value of secret_access_key in auto_join is a secret and would be written to the configuration: put it into "
-        "holdfast_environment, which is kept in a file that only the node's account may read, as AWS_SECRET_ACCESS_KEY",
+        "the value of secret_access_key in auto_join is a secret and would be written to the configuration: put it "
+        "into holdfast_environment, which is kept in a file that only the node's account may read, as "
+        "AWS_SECRET_ACCESS_KEY",
     ),
     ([{"auto_join": "provider=aws access_key_id=planted"}], "put it into holdfast_environment"),
     ([{"auto_join": "provider=os password=planted"}], "the value of password in auto_join is a secret"),
@@ -49,7 +61,10 @@ WRONG: list[tuple[t.Any, str]] = [
     ([{**ADDRESS, "auto_join_port": -1}], "auto_join_port must be"),
     ([{**ADDRESS, "auto_join_port": 65536}], "auto_join_port must be"),
     ([{**ADDRESS, "auto_join_port": "many"}], "auto_join_port must be"),
-    ([{**ADDRESS, "leader_ca_cert": PEM, "leader_ca_cert_file": "/x"}], "leader_ca_cert and leader_ca_cert_file exclude each other"),
+    (
+        [{**ADDRESS, "leader_ca_cert": PEM, "leader_ca_cert_file": "/x"}],
+        "leader_ca_cert and leader_ca_cert_file exclude each other",
+    ),
     ([{**ADDRESS, "leader_ca_cert": "/etc/ca.pem"}], "leader_ca_cert is not PEM"),
     ([{**ADDRESS, "leader_client_cert": PEM}], "leader_client_cert and leader_client_key must be given together"),
     ([{**ADDRESS, "leader_client_key_file": "/k"}], "must be given together"),
@@ -84,7 +99,9 @@ def test_the_extras_match_the_server_package() -> None:
     """Every extra of the server has a lock file, and every lock file has an extra."""
     project = tomllib.loads((ROOT / "node" / "pyproject.toml").read_text())["project"]
     extras = set(project["optional-dependencies"]) - {"dev"}
-    locks = {path.stem: path.read_text() for path in (ROOT / "roles" / "holdfast_node" / "files" / "extras").glob("*.lock")}
+    locks = {
+        path.stem: path.read_text() for path in (ROOT / "roles" / "holdfast_node" / "files" / "extras").glob("*.lock")
+    }
     assert set(locks) == extras
     registry = (ROOT / "node" / "src" / "holdfast" / "discovery" / "registry.py").read_text()
     assert dict(re.findall(r'"(\w+)": _file\("\w+", "(\w+)"\)', registry)) == configuration.PROVIDERS
@@ -149,7 +166,9 @@ def test_valid_storage_settings_are_accepted() -> None:
         (("OpenBao", "2.6.2"), "postgresql", False, "holdfast_storage: OpenBao keeps its data in raft"),
     ],
 )
-def test_features_that_openbao_or_vault_lack_are_refused(release: tuple[str, str], storage: str, non_voter: bool, says: str) -> None:
+def test_features_that_openbao_or_vault_lack_are_refused(
+    release: tuple[str, str], storage: str, non_voter: bool, says: str
+) -> None:
     found = configuration.release_error(Release(*release, "x86_64", "0"), storage, non_voter)
     assert found.startswith(says) if says else not found
 
@@ -164,7 +183,12 @@ def test_features_that_openbao_or_vault_lack_are_refused(release: tuple[str, str
         ({"static": {}}, [], "Vault", "Vault has no seal static; use transit"),
         ({}, [{"type": "file", "options": {"file_path": "stdout"}}], "holdfast", ""),
         ({}, [{"type": "file"}], "holdfast", "the audit device file needs the option file_path"),
-        ({}, [{"type": "socket", "options": {"address": "secret"}}], "holdfast", "have no audit device socket; use the type file"),
+        (
+            {},
+            [{"type": "socket", "options": {"address": "secret"}}],
+            "holdfast",
+            "have no audit device socket; use the type file",
+        ),
         ({}, [{"file_path": "secret"}], "Vault", "holdfast_audit: an audit device is a dictionary with a type"),
     ],
 )
@@ -192,5 +216,9 @@ def test_audit_devices_are_refused_on_versions_without_them() -> None:
         ("Vault", "2.7.0", ["awskms"], [], False),
     ],
 )
-def test_seals_that_need_a_plugin(server: str, version: str, seal: list[str], settings: list[str], refused: bool) -> None:
-    assert ("only as a plugin" in configuration.seal_plugin_error(Release(server, version, "x86_64", ""), seal, settings)) == refused
+def test_seals_that_need_a_plugin(
+    server: str, version: str, seal: list[str], settings: list[str], refused: bool
+) -> None:
+    assert (
+        "only as a plugin" in configuration.seal_plugin_error(Release(server, version, "x86_64", ""), seal, settings)
+    ) == refused
