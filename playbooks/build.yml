@@ -101,7 +101,7 @@
         - name: List the next steps for the key holders
           holdfast.raft.cluster_plan:
             playbook: build
-            step: end
+            step: instruct_key_holders
             result: "{{ _hf_bootstrap }}"
           register: _hf_handover
 
@@ -131,6 +131,18 @@
       rescue:
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: tasks/fail.yml
+
+# A cluster that was sealed has a leader only now.
+- name: Save a snapshot before the version changes
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='saving_after_unseal') }}
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Save a snapshot for a rollback
+      ansible.builtin.include_tasks: tasks/rollback_snapshot.yml
 
 - name: Restart the outdated servers, one at a time
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restarting') }}"

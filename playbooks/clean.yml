@@ -14,12 +14,10 @@
       holdfast.raft.cluster_plan:
         playbook: clean
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
-# From here on no other run on this machine changes the cluster.
 - name: Remove the servers
-  hosts: >-
-    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -71,7 +69,7 @@
     - name: Check that no server still needs the keys
       holdfast.raft.cluster_plan:
         playbook: clean
-        step: end
+        step: list_controller_files
       register: _hf_rest
       run_once: true
 

@@ -14,7 +14,7 @@
       holdfast.raft.cluster_plan:
         playbook: configure
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     - name: Apply the configuration
       ansible.builtin.import_tasks: tasks/configure.yml

@@ -13,7 +13,7 @@
       holdfast.raft.cluster_plan:
         playbook: decommission
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
 - name: Save a last snapshot
   ansible.builtin.import_playbook: snapshot.yml
@@ -55,7 +55,7 @@
     - name: List the key files of the last snapshot
       holdfast.raft.cluster_plan:
         playbook: decommission
-        step: end
+        step: list_snapshot_keys
       register: _hf_keys
       run_once: true
 

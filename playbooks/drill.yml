@@ -17,7 +17,7 @@
       holdfast.raft.cluster_plan:
         playbook: drill
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     - name: Show why the workflow goes on without a drill
       ansible.builtin.debug:

@@ -17,7 +17,7 @@
       holdfast.raft.cluster_plan:
         playbook: migrate
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     - name: Give the old cluster's hosts their own plan
       ansible.builtin.set_fact:
@@ -29,10 +29,8 @@
       loop_control:
         label: "{{ item[0] }}"
 
-# From here on no other run on this machine changes either cluster.
 - name: Inspect the hosts of both clusters
-  hosts: >-
-    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
   strategy: linear
   gather_facts: false
   vars_files: [vars/plan.yml]
@@ -140,7 +138,7 @@
 
         - name: Name the file for the replaced keys
           holdfast.raft.cluster_plan:
-            step: end
+            step: report_restore
           register: _hf_outcome
 
         - name: Replace the stored keys
@@ -225,7 +223,7 @@
   tasks:
     - name: Find a token that the new cluster accepts
       holdfast.raft.cluster_plan:
-        step: verify
+        step: plan_token
       register: holdfast_plan
       run_once: true
 

@@ -14,7 +14,7 @@
       holdfast.raft.cluster_plan:
         playbook: policies
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     - name: Warn if the policies would reach a mount of your own
       holdfast.raft.snapshot_token:

@@ -15,12 +15,10 @@
       holdfast.raft.cluster_plan:
         playbook: recover_quorum
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
-# From here on no other run on this machine changes the cluster.
 - name: Read the servers' logs
-  hosts: >-
-    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
   strategy: linear
   gather_facts: false
   vars_files: [vars/plan.yml]
@@ -177,7 +175,7 @@
         - name: Compare the membership with the plan
           holdfast.raft.cluster_plan:
             playbook: recover_quorum
-            step: verify
+            step: plan_joins
           register: holdfast_plan
           run_once: true
 
@@ -193,7 +191,7 @@
 
         - name: Check that every server is a member
           holdfast.raft.cluster_plan:
-            step: end
+            step: check_members
           run_once: true
       rescue:
         - name: Fail with the errors in the logs

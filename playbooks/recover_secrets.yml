@@ -16,7 +16,7 @@
       holdfast.raft.cluster_plan:
         playbook: recover_secrets
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     - name: Find the hosts that can be reached
       holdfast.raft.raft_host_info:

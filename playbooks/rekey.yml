@@ -48,6 +48,11 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
+    - name: Check the policies after a change of the version
+      ansible.builtin.include_tasks: tasks/check_policies.yml
+      run_once: true
+      when: holdfast_plan.checks_policies | default(false)
+
     - name: Run the rekey
       holdfast.raft.raft_rekey: *rekey
       register: _hf_rekeyed
@@ -60,7 +65,7 @@
         - name: Prove the new keys
           holdfast.raft.cluster_plan:
             playbook: rekey
-            step: end
+            step: prove_keys
             result: "{{ _hf_rekeyed }}"
           register: _hf_proven
 

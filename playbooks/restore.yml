@@ -32,11 +32,10 @@
       holdfast.raft.cluster_plan:
         playbook: restore
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
-# From here on no other run on this machine changes the cluster.
 - name: Restore a snapshot
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted', lock=true) }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -121,7 +120,7 @@
     - name: Read the outcome
       holdfast.raft.cluster_plan:
         playbook: restore
-        step: end
+        step: report_restore
         result: "{{ _hf_loaded if holdfast_plan.in_database else _hf_restored }}"
       register: _hf_outcome
 

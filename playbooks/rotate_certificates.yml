@@ -19,7 +19,7 @@
       holdfast.raft.cluster_plan:
         playbook: rotate_certificates
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     # Check the token before any certificate is replaced. Unreachable servers do not stop the run.
     - name: Check that the token may rotate the cluster port's CA

@@ -13,12 +13,10 @@
       holdfast.raft.cluster_plan:
         playbook: shrink
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
-# From here on no other run on this machine changes the cluster.
 - name: Remove servers from the cluster
-  hosts: >-
-    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true

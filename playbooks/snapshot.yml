@@ -15,7 +15,7 @@
         playbook: snapshot
         step: plan
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     - name: Create the snapshot's directory
       ansible.builtin.import_tasks: tasks/create_directories.yml
@@ -47,7 +47,7 @@
     - name: Read the outcome
       holdfast.raft.cluster_plan:
         playbook: snapshot
-        step: end
+        step: report_snapshot
         result: "{{ _hf_dumped if holdfast_plan.in_database else _hf_saved }}"
       register: _hf_outcome
 

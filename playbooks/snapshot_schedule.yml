@@ -12,7 +12,7 @@
       holdfast.raft.cluster_plan:
         playbook: snapshot_schedule
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
     - name: Install or remove the job
       ansible.builtin.import_tasks: tasks/schedule.yml

@@ -34,7 +34,7 @@
 
         - name: Wait until a server is active
           holdfast.raft.cluster_plan:
-            step: end
+            step: wait_for_leader
           run_once: true
       rescue:
         - name: Fail with the errors in the logs

@@ -14,12 +14,16 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Record the current versions, and refuse unmanaged servers
+    - name: Read the inventory, and refuse unmanaged servers
       holdfast.raft.cluster_plan:
         playbook: upgrade
-        step: plan
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
+
+    - name: Refuse another product
+      holdfast.raft.cluster_plan:
+        step: check_product
+      run_once: true
 
     # Check the token before any server is upgraded.
     - name: Refuse a token that may not finish the upgrade
@@ -37,7 +41,7 @@
 - name: Install the new version, and switch one server at a time
   ansible.builtin.import_playbook: build.yml
   vars:
-    _hf_part_of: upgrade
+    _hf_playbook: upgrade
 
 - name: Finish the upgrade
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
@@ -46,21 +50,9 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Ask which policies a finished upgrade would widen
-      holdfast.raft.raft_upgrade:
-        accept_policies: "{{ _hf_accept_policies }}"
-      check_mode: true
-      register: _hf_unfinished
-      changed_when: false
-      failed_when: false  # The token need not be allowed to finish an upgrade.
+    - name: Check the policies
+      ansible.builtin.import_tasks: tasks/check_policies.yml
       when: not _hf_finish_upgrade
-      run_once: true
-
-    - name: Say that the policies were not checked
-      ansible.builtin.debug:
-        msg: "the policies that would gain rights were not checked: {{ _hf_unfinished.msg }}"
-      when: _hf_unfinished.msg is defined
-      run_once: true
 
     - name: Enable the data format of the new version
       holdfast.raft.raft_upgrade:
@@ -71,8 +63,8 @@
 
     - name: Show the policies that gain rights
       ansible.builtin.debug:
-        msg: "{{ _hf_finished.report | default(_hf_unfinished.report) }}"
-      when: _hf_finished.report is defined or _hf_unfinished.report is defined
+        msg: "{{ _hf_finished.report }}"
+      when: _hf_finished.report is defined
       run_once: true
 
     - name: Report that the upgrade is finished

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Plans a playbook that installs or restarts servers, and changes nothing. _hf_playbook is the name of that playbook.
+# Plans a playbook that installs or restarts servers, and changes none of them. _hf_playbook is the name of that
+# playbook. If the plan changes the version, this also saves a snapshot.
 - name: Read the inventory
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -11,11 +12,10 @@
       holdfast.raft.cluster_plan:
         playbook: "{{ _hf_playbook }}"
       register: holdfast_plan
-      run_once: "{{ lookup('holdfast.raft.cluster_lock') == 'locked' }}"  # AWX jobs take turns from here on.
+      run_once: true
 
-# From here on no other run on this machine changes the cluster.
 - name: Inspect the hosts
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='ours', lock=true) }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='ours') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -59,3 +59,13 @@
         step: plan
       register: holdfast_plan
       run_once: true
+
+- name: Save a snapshot before the version changes
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='saving_first') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [../vars/plan.yml]
+  tasks:
+    - name: Save a snapshot for a rollback
+      ansible.builtin.include_tasks: ../tasks/rollback_snapshot.yml

@@ -4,7 +4,7 @@
 # the failed task.
 - name: Find the hosts whose logs may explain the failure
   holdfast.raft.cluster_plan:
-    step: rescue
+    step: find_logs
     result:
       msg: "{{ _hf_error | default('') }}"
   register: _hf_failure

@@ -9,7 +9,7 @@
   rescue:
     - name: Find out whether the new configuration has failed
       holdfast.raft.cluster_plan:
-        step: verify
+        step: plan_rollback
         result:
           msg: "{{ ansible_failed_result.msg }}"
           stepping_down: "{{ ansible_failed_task.action is search('raft_step_down') }}"

@@ -43,6 +43,6 @@
 
 - name: Check that the ports are open
   holdfast.raft.cluster_plan:
-    step: ports
+    step: check_ports
   run_once: true
   when: holdfast_plan.connecting | length > 0

@@ -11,6 +11,11 @@
     - name: Fail with the errors in the logs
       ansible.builtin.import_tasks: fail.yml
 
+- name: Check the policies after a change of the version
+  ansible.builtin.include_tasks: check_policies.yml
+  run_once: true
+  when: holdfast_plan.checks_policies | default(false)
+
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:
     copy:

@@ -34,7 +34,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Pl
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import PLANNING_STEPS, is_first_step, run_step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import find_playbook, variables_of_run
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import (
+    is_first_step,
+    returns_plan,
+    run_step,
+    take_lock,
+)
 
 # Every playbook begins with this plugin, which Ansible imports before it starts any worker. These modules run for each
 # server.
@@ -60,8 +66,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 "failed": True,
                 "msg": "there is no plan of this cluster: run the playbook from its beginning",
             }
+        try:
+            playbook = find_playbook(options.get("playbook") or earlier["playbook"])
+        except RaftError as exc:
+            return {**result, "failed": True, "msg": str(exc)}
         plan = Plan(
-            playbook=options.get("playbook") or earlier["playbook"],
+            playbook=playbook,
             variables=RunVariables(given),
             groups=values["groups"],
             hostvars=HostsWithLocalDefaults(values["hostvars"]),
@@ -76,7 +86,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         self._generated = GeneratedFiles()
         try:
             if is_first_step(plan.playbook, options["step"], earlier):
-                self._variables.check(plan)
+                self._variables.check(plan, variables_of_run(plan))
+                take_lock(plan)
                 if warning := installed.warning(plan, self._generated.paths()):
                     self._display.warning(warning, formatted=True)  # Older versions would wrap the command in it.
             return {
@@ -97,7 +108,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
-            api = plan.api() if name in PLANNING_STEPS else earlier["api"]
+            api = plan.api() if returns_plan(name) else earlier["api"]
             return run_module(
                 self,
                 values,
@@ -106,5 +117,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 **with_api_defaults(module, options, {**api, "token": plan.variables.text("holdfast_token")}),
             )
 
-        unseen_settings = self._variables.unseen_settings(plan) if (plan.playbook, name) == ("build", "plan") else ""
+        unseen_settings = ""
+        if name == "plan" and plan.playbook.creates_cluster:
+            unseen_settings = self._variables.unseen_settings(plan)
         return run_step(plan, name, earlier, run, self._generated.paths(), unseen_settings)

@@ -36,7 +36,7 @@ options:
     version_added: 0.2.0
   lock:
     description: With O(planned), wait until no other playbook on this machine is changing the cluster, then hold the
-      lock until C(ansible-playbook) exits.
+      lock until C(ansible-playbook) exits. The collection's own playbooks take the lock in their first task instead.
     type: bool
     default: false
     version_added: 0.2.0
@@ -70,6 +70,7 @@ from ansible.release import __version__
 from ansible.utils.display import Display
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._bytecode import use_cache
+from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold
 
 RUNTIME = pathlib.Path(__file__).parents[2] / "meta" / "runtime.yml"
 PLAYBOOKS = pathlib.Path(__file__).parents[2] / "playbooks"
@@ -108,8 +109,6 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
         )
     plan = max(plans, key=lambda found: found.get("made", 0), default={})
     if lock and "home" in plan:
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold  # pylint: disable=import-outside-toplevel
-
         for home in sorted(filter(None, (plan["home"], plan.get("old_home")))):  # A migration changes two clusters.
             hold(home)
     return ",".join(plan.get(key) or [NO_HOSTS])

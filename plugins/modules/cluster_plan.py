@@ -14,6 +14,7 @@ description:
   - Internal. This is a step of the playbooks of this collection.
   - It reads the inventory and the variables, refuses a run that could not be finished, and decides which hosts do what
     in which order. It changes nothing.
+  - The first step of a playbook that changes the cluster waits for the cluster's lock.
   - Register its result as C(holdfast_plan), where later plays and tasks find it.
   - It always runs on the controller. Its result holds no secret.
   - The result has more keys than are documented here. Those are internal and may change in any version.
@@ -29,13 +30,10 @@ options:
     description:
       - V(read) reads the inventory and the variables, and contacts no server.
       - V(plan) also queries the servers.
-      - V(verify) compares the cluster with the plan in the middle of a run, and returns the plan for the rest.
-      - V(end) plans the remaining work after the changes were made.
       - V(show) reads the state of the cluster, and summarizes it with the next commands to run.
-      - V(ports) fails if the hosts could not reach each other.
-      - V(rescue) finds the hosts whose logs may explain a failure, and V(fail) fails with the errors in those logs.
+      - Each playbook declares its other steps. The error for an unknown step lists them.
+      - The names V(verify), V(end), V(ports) and V(rescue) of earlier versions keep working.
     type: str
-    choices: [read, plan, verify, end, show, rescue, fail, ports]
     default: read
   result:
     description: The registered result of the task that the step follows.
@@ -151,11 +149,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 SPEC = {
     "playbook": {"type": "str"},
-    "step": {
-        "type": "str",
-        "choices": ["read", "plan", "verify", "end", "show", "rescue", "fail", "ports"],
-        "default": "read",
-    },
+    "step": {"type": "str", "default": "read"},
     "result": {"type": "dict", "default": {}},
 }
 

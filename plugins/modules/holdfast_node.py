@@ -455,6 +455,12 @@ version:
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: str
   sample: 0.1.0-1f2e3d4c-cpython-311-x86_64-linux-gnu
+previous_version:
+  description: The version that the node ran when the task began, or had last run. Empty if none was installed.
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: str
+  sample: openbao-2.6.2
+  version_added: 0.5.0
 kept:
   description: The reason why nothing was removed. Either O(remove_only) prevented it, or the unit or a directory
     belongs to another program. Empty if the server is gone.

@@ -232,6 +232,19 @@ initialized:
   returned: success
   type: bool
   sample: true
+has_leader:
+  description: Whether one of the servers is the leader.
+  returned: success
+  type: bool
+  sample: true
+  version_added: 0.5.0
+versions:
+  description: The versions of the initialized servers that respond.
+  returned: success
+  type: list
+  elements: str
+  sample: [2.6.2]
+  version_added: 0.5.0
 settled:
   description: Whether all servers in the run are unsealed members with the right roles, so that no API changes are
     needed.
@@ -462,6 +475,8 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "changed": False,
         "initialized": work.initialized,
         "settled": settled,
+        "has_leader": any(node.is_leader for node in nodes.values()),
+        "versions": sorted({node.version for node in nodes.values() if node.initialized and node.version}),
         "certificates_due": certificates_due,
         **({"info": info.read(list(nodes), settings)} if settled else {}),
         "restarting": [host.host for host in preflight_checks.leader_last(work.restarting, observed)],

@@ -4,9 +4,8 @@
 
 """A lock that lets only one playbook at a time change a cluster.
 
-The lock is a name that ansible-playbook binds in Linux's abstract socket namespace. It leaves no file behind, and the
-kernel releases it however the process ends. It covers only one machine or container, so AWX jobs also lock a file in
-the cluster's home.
+The lock is a name in Linux's abstract socket namespace. It leaves no file behind, and the kernel releases it however
+the run ends. It covers only one machine or container, so AWX jobs also lock a file in the cluster's home.
 playbooks/tasks/gate.yml keeps runs on different machines from restarting servers at the same time, and `holder`
 identifies the run there.
 """
@@ -19,8 +18,8 @@ import fcntl
 import hashlib
 import os
 import socket
+import tempfile
 import time
-import typing as t
 
 from ansible import context
 from ansible.errors import AnsibleLookupError
@@ -32,18 +31,32 @@ POLL_INTERVAL_S = 0.5
 LOCK_TIMEOUT_S = 3600.0  # Longer than the longest build or restore.
 LOCK_FILE = ".lock"
 
-_held: dict[str, socket.socket | t.BinaryIO] = {}
 
+class _HeldLocks:
+    """The locks of this run. The main ansible-playbook process creates this object, and its workers inherit it.
 
-def _release() -> None:
-    """Close the locks in a forked worker, so that a worker that outlives a killed ansible-playbook does not hold
-    them.
+    A worker ends with its task, so it sends the descriptor of a new lock to a socket of the main process. Nobody reads
+    that socket, and the kernel keeps the descriptors in it open until the main process ends.
     """
-    for held in _held.values():
-        held.close()
+
+    def __init__(self) -> None:
+        self._sender, self._receiver = socket.socketpair()
+        self._names = tempfile.TemporaryFile("a+b", buffering=0)  # noqa: SIM115
+        # A worker that outlives a killed ansible-playbook must not keep the locks.
+        os.register_at_fork(after_in_child=self._receiver.close)
+
+    def __contains__(self, name: str) -> bool:
+        descriptor = self._names.fileno()
+        names = os.pread(descriptor, os.fstat(descriptor).st_size, 0).split(b"\0")
+        return os.fsencode(name) in names
+
+    def add(self, name: str, descriptor: int) -> None:
+        """Keep a lock until the run ends. The caller closes its own descriptor."""
+        socket.send_fds(self._sender, [b"."], [descriptor])
+        self._names.write(os.fsencode(name) + b"\0")
 
 
-os.register_at_fork(after_in_child=_release)
+_held = _HeldLocks()
 
 
 def _name(cluster: str) -> str:
@@ -63,15 +76,15 @@ def holder(cluster: str) -> str:
 
 def _bind(cluster: str) -> bool:
     """Try to take the lock, and return False if another process holds it. Systems other than Linux have no lock."""
-    if _name(cluster) in _held:
+    name = _name(cluster)
+    if name in _held:
         return True
-    place = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-    try:
-        place.bind(b"\0holdfast-" + _name(cluster).encode())
-    except OSError as exc:
-        place.close()
-        return exc.errno != errno.EADDRINUSE
-    _held[_name(cluster)] = place
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as lock:
+        try:
+            lock.bind(b"\0holdfast-" + name.encode())
+        except OSError as exc:
+            return exc.errno != errno.EADDRINUSE
+        _held.add(name, lock.fileno())
     return True
 
 
@@ -85,19 +98,18 @@ def _lock_file(home: str) -> str:
         return ""
     try:
         os.makedirs(home, mode=0o700, exist_ok=True)
-        with contextlib.ExitStack() as stack:
-            file = stack.enter_context(os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+b", buffering=0))
+        with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+b", buffering=0) as file:
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 return file.read(100).decode("utf-8", "replace") or "Another job"
             if not os.fstat(file.fileno()).st_nlink:  # The playbook clean has just removed it.
                 return "Another job"
-            stack.pop_all()
-        _held[path] = file
-        file.truncate(0)
-        job = os.environ.get("JOB_ID")
-        file.write((f"Job {job} of AWX" if job else f"A playbook on {socket.gethostname()}").encode())
+            _held.add(path, file.fileno())
+            job = os.environ.get("JOB_ID")
+            description = f"Job {job} of AWX" if job else f"A playbook on {socket.gethostname()}"
+            file.truncate(0)
+            file.write(description.encode())
     except OSError as exc:
         if os.access(home, os.W_OK):  # Otherwise this run cannot change the home.
             Display().warning(
@@ -107,7 +119,7 @@ def _lock_file(home: str) -> str:
 
 
 def hold(cluster: str) -> None:
-    """Wait for the lock that lets one playbook at a time change `cluster`, and hold it until the process ends.
+    """Wait for the lock that lets one playbook at a time change `cluster`, and hold it until the run ends.
 
     Does nothing in check mode. Raise AnsibleLookupError if the wait times out.
     """

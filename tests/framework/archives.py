@@ -36,7 +36,8 @@ def faulty_archive(home: pathlib.Path, old: str, new: str) -> str:
     """Build an archive from this checkout's sources, with each `old` replaced by `new`."""
     for part in ("node", "roles"):
         shutil.copytree(ROOT / part, home / part, ignore=shutil.ignore_patterns("tests", ".*", "__pycache__"))
-    found = [path for path in (home / "node" / "src").rglob("*.py") if old in path.read_text()]
+    sources = [home / "node" / "pyproject.toml", *(home / "node" / "src").rglob("*.py")]
+    found = [path for path in sources if old in path.read_text()]
     assert found, f"the sources have no {old}"
     for path in found:
         path.write_text(path.read_text().replace(old, new))

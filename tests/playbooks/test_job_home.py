@@ -61,7 +61,7 @@ def test_a_second_job_waits_until_the_first_one_is_killed(tmp_path: pathlib.Path
         try:
             assert any(line.startswith("TASK") for line in first.stdout)
             second = launch(tmp_path, 42, "holdfast.raft.configure")
-            assert next(line for line in second.stdout if line.startswith(("Job", "TASK"))).startswith(
+            assert next(line for line in second.stdout if line.startswith(("Job", "fatal"))).startswith(
                 "Job 41 of AWX is changing"
             )
         finally:

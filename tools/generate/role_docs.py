@@ -189,18 +189,25 @@ def variables() -> str:
     """Render docs/variables.md."""
     sys.path.insert(0, str(collections_path()))
     known = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables")
+    declarations = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks")
+    playbooks = sorted(declarations.PLAYBOOKS.values(), key=lambda playbook: playbook.name)
     rows = ["| Variable | Type | Default | Playbooks | Meaning |", "|---|---|---|---|---|"]
     for name, setting in known.SETTINGS.items():
         text = setting.about + (
             f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else ""
         )
-        rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {setting.playbooks} | {text} |")
+        readers = ", ".join(playbook.name for playbook in playbooks if name in playbook.variables) or "all"
+        rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {text} |")
     taken = [
         "| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other))
         for name, other in known.ROLE_ONLY.items()
     ]
     common = "\n".join(f"- `{name}`: {use}" for name, use in COMMON.items())
-    included = ", ".join(f"`{name}` ({', '.join(parts)})" for name, parts in sorted(known.INCLUDED.items()))
+    inclusions = []
+    for playbook in playbooks:
+        if parts := ", ".join(part.name for part in playbook.includes):
+            inclusions.append(f"`{playbook.name}` ({parts})")
+    included = ", ".join(inclusions)
     return VARIABLES.format(common=common, included=included) + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
 
 

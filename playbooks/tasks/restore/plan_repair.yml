@@ -11,7 +11,7 @@
 
 - name: Plan the repair
   holdfast.raft.cluster_plan:
-    step: verify
+    step: plan_repair
     result: "{{ _hf_restored }}"
   register: holdfast_plan
   run_once: true

@@ -19,6 +19,7 @@ import hashlib
 import json
 import os
 import pwd
+import re
 import shutil
 import time
 import typing as t
@@ -126,6 +127,7 @@ class Node:
         found = self.inspect()
         self._check_request(found)
         start, texts = self._wanted()
+        found["previous_version"] = self._previous_version()
         found["seal"] = self._seal(texts[self.paths.configuration])
         current = facts.text_of(self.paths.configuration)
         found["audit_blocks"] = {
@@ -176,6 +178,14 @@ class Node:
             "change": self._change(start.home, texts[self.paths.configuration], pending),
             "new_defaults": pending and hashes[0][0] == self._digest_without_new_defaults,
         }
+
+    def _previous_version(self) -> str:
+        """Return the installation that the service runs, or has last run. A newer one may be waiting for a restart."""
+        service_text = facts.text_of(self._service.files[0])
+        program = re.search(rf"/([^/]+)/bin/{self.kind.program}\b", service_text)
+        if program:
+            return program.group(1)
+        return facts.Installed.below(self.prefix).current
 
     def _pending_diff(self, home: str, texts: t.Mapping[str, str]) -> list[str]:
         """Return the lines of a diff between the running server and the requested one, without secrets."""

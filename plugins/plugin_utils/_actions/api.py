@@ -9,7 +9,11 @@ from __future__ import annotations
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import (
+    with_config_policy,
+    with_needed_policies,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS
 
 
 def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
@@ -26,6 +30,9 @@ def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
 
 def add_needed_policies(result: Values, module: str, plan: object) -> None:
     """Add the policies that the running playbook needs to a result that reports a denied request."""
-    if result.get("failed") and isinstance(result.get("msg"), str) and isinstance(plan, dict):
-        configures = module.endswith("api_objects")  # This part of build needs other permissions than the rest.
-        result["msg"] = with_needed_policies(result["msg"], "configure" if configures else str(plan.get("playbook")))
+    if not result.get("failed") or not isinstance(result.get("msg"), str) or not isinstance(plan, dict):
+        return
+    if module.endswith("api_objects"):
+        result["msg"] = with_config_policy(result["msg"])
+    elif playbook := PLAYBOOKS.get(str(plan.get("playbook"))):
+        result["msg"] = with_needed_policies(result["msg"], playbook)

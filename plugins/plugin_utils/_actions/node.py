@@ -31,12 +31,11 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_var
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import BUILD, PLAYBOOKS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Packages
 
-SCHEDULING = ("build", "grow", "upgrade", "rotate_certificates")  # These playbooks end by installing the snapshot job.
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.
 CONTROLLER_OPTIONS = (
@@ -94,7 +93,7 @@ class NodeTask:
             for warning in ignored_variable_warnings(self.task_vars):
                 self.warn(warning)
             if options["state"] == "present" and "holdfast_plan" not in self.task_vars:
-                check_templates(self.templar, self.task_vars["inventory_hostname"], self.task_vars, used_by("build"))
+                check_templates(self.templar, self.task_vars["inventory_hostname"], self.task_vars, BUILD.all_variables)
 
     def run(self, options: Values, task_arguments: Values) -> Values:
         """Run the module as often as needed. `options` are the task's arguments with their defaults."""
@@ -163,7 +162,7 @@ class NodeTask:
             given["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
             done = self._call(arguments)
         plan = self.task_vars.get("holdfast_plan") or {}
-        if done.get("lacks_rclone") and plan.get("schedule") == "present" and plan.get("playbook") in SCHEDULING:
+        if done.get("lacks_rclone") and plan.get("schedule") == "present" and PLAYBOOKS[plan["playbook"]].builds:
             self.host.check_offered("rclone")
         self._announce(options, done)
         return {**done, "digest": digest, "processor": processor}

@@ -16,6 +16,7 @@ from ansible.errors import AnsibleError, AnsibleFilterError
 from jinja2 import Undefined
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, listener, overlap, url
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables, absolute, flag, names
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import (
     ROLE_ONLY,
@@ -71,8 +72,8 @@ def preflight_host(member: Member, values: Variables, present: bool) -> dict[str
 
     `present` is true if the host is in the play.
     """
-    seen = (values.get("_holdfast_node_seen") or {}) if present else {}
-    if unit := (values.get("_hf_unit") or {}).get("status"):
+    seen = Registered(values).inspection if present else {}
+    if unit := Registered(values).unit.get("status"):
         seen = {"has_data": True, "running": unit.get("ActiveState") == "active"}
     return {
         **{name: getattr(member, name) for name in ("host", "node_id", "url", "non_voter")},

@@ -20,20 +20,16 @@ from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 class Setting(t.NamedTuple):
     """The description of one playbook variable.
 
-    `playbooks` lists the playbooks that use it, `default` describes its default, and `least` is the minimum of a
-    number.
+    `default` describes its default, and `least` is the minimum of a number. _playbooks.py says which playbooks use it.
     """
 
     kind: str
     about: str
-    playbooks: str = "all"
     default: str = ""
     choices: tuple[str, ...] = ()
     least: int = 1
 
 
-CHANGE = "build, grow, rolling_restart, upgrade"
-BUILD = "build, grow, upgrade"
 SETTINGS = {
     # The cluster
     "holdfast_group": Setting(
@@ -51,8 +47,7 @@ SETTINGS = {
     "holdfast_data_dir": Setting(
         "str",
         "With holdfast_service, the `path` of the server's Raft storage on its host.",
-        "status, recover_quorum",
-        "read from the server's configuration",
+        default="read from the server's configuration",
     ),
     "holdfast_cluster_name": Setting(
         "str", "Name of the cluster. Playbooks that destroy data need it as confirmation.", default="holdfast"
@@ -81,8 +76,7 @@ SETTINGS = {
         "bool",
         "Allow an AWX job to write snapshots, certificates and the keys of a new throw-away cluster to a path that "
         "ends with the job.",
-        f"{BUILD}, rotate_certificates, snapshot, restore, decommission, rekey",
-        "false",
+        default="false",
     ),
     "holdfast_persistent_paths": Setting(
         "list", "Directories that [outlast an AWX job](awx-home.md), although they are not detected as mounts."
@@ -112,7 +106,7 @@ SETTINGS = {
     ),
     # Certificates
     "holdfast_pki": Setting(
-        "bool", "Whether the controller issues and renews the certificates of the API.", BUILD, "true"
+        "bool", "Whether the controller issues and renews the certificates of the API.", default="true"
     ),
     "holdfast_ca_cert": Setting(
         "path",
@@ -125,174 +119,137 @@ SETTINGS = {
         default="the host in each server's address",
     ),
     "holdfast_tls_cert": Setting(
-        "path", "A host's certificate from an external CA.", CHANGE, "HOST.pem in holdfast_pki_dir"
+        "path", "A host's certificate from an external CA.", default="HOST.pem in holdfast_pki_dir"
     ),
     "holdfast_tls_key": Setting(
-        "path", "The private key of holdfast_tls_cert.", CHANGE, "HOST.key in holdfast_pki_dir"
+        "path", "The private key of holdfast_tls_cert.", default="HOST.key in holdfast_pki_dir"
     ),
     "holdfast_pki_new_ca": Setting(
-        "bool", "Replace the CA of a cluster. All clients must get the new one.", BUILD, "false"
+        "bool", "Replace the CA of a cluster. All clients must get the new one.", default="false"
     ),
     "holdfast_rotate": Setting(
         "str",
         "What to rotate. Rotating the CA takes three runs.",
-        "rotate_certificates",
-        "certificates",
-        ("certificates", "ca_begin", "ca_switch", "ca_finish"),
+        default="certificates",
+        choices=("certificates", "ca_begin", "ca_switch", "ca_finish"),
     ),
     # A new cluster
     "holdfast_secret_shares": Setting(
         "int",
         "Number of unseal keys or, with holdfast_seal, of recovery keys. If it is not set, rekey keeps the current "
         "number.",
-        f"{BUILD}, rekey",
-        "5",
+        default="5",
     ),
     "holdfast_secret_threshold": Setting(
-        "int",
-        "Number of keys that are needed together. If it is not set, rekey keeps the current number.",
-        f"{BUILD}, rekey",
-        "3",
+        "int", "Number of keys that are needed together. If it is not set, rekey keeps the current number.", default="3"
     ),
     "holdfast_pgp_keys": Setting(
         "list",
         "Files of public PGP keys, one for each key holder. Implies holdfast_leave_sealed.",
-        f"{CHANGE}, rekey",
-        "the keys are not encrypted",
+        default="the keys are not encrypted",
     ),
     # The servers' software and configuration
     "holdfast_release": Setting(
         "path",
         "The [release](releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or the URL or "
         "path of a .tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
-        f"{CHANGE}, drill",
-        "holdfast is installed",
+        default="holdfast is installed",
     ),
     "holdfast_release_mirror": Setting(
-        "str", "The URL above the directories of the versions.", f"{CHANGE}, drill", "the publisher's"
+        "str", "The URL above the directories of the versions.", default="the publisher's"
     ),
     "holdfast_release_key": Setting(
         "str",
         "A file with the PGP key that signs the releases, or another URL of the publisher's key.",
-        f"{CHANGE}, drill",
-        "the publisher's",
+        default="the publisher's",
     ),
     "holdfast_release_checksum": Setting(
         "str",
         "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list "
         "of checksums. Without it, a download is verified by its signature.",
-        f"{CHANGE}, drill",
-        "a local file is not verified",
+        default="a local file is not verified",
     ),
     "holdfast_firewall": Setting(
         "bool",
         "Open the servers' ports on hosts where firewalld or ufw is active. `false` leaves the firewall alone.",
-        f"{BUILD}, shrink, clean, recover_quorum",
-        "true for a new cluster; an existing one gets a warning",
+        default="true for a new cluster; an existing one gets a warning",
     ),
     "holdfast_seal": Setting(
         "dict",
         "Auto-unseal: the seal type with the settings of the server's `seal` block, such as `{transit: {address: …, "
         "mount_path: transit, key_name: …, token: …}}`. With `{static: {}}` the playbook generates a key and stores "
         "it as seal.key in holdfast_secrets_dir.",
-        f"{CHANGE}, rekey, restore, clean, drill",
-        "no auto-unseal",
+        default="no auto-unseal",
     ),
     "holdfast_rotate_seal_key": Setting(
         "bool",
         "Also replace the static seal key that build made. Every server restarts twice, one at a time.",
-        "rekey",
-        "false",
+        default="false",
     ),
     "holdfast_audit": Setting(
         "list",
         "The audit devices, as dictionaries with type, path, description, options and declare, such as "
         "`[{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]`.",
-        f"{CHANGE}, restore, migrate",
     ),
-    "holdfast_auto_join": Setting(
-        "str", "The auto-join expression with which a joining server finds the leader.", BUILD
-    ),
+    "holdfast_auto_join": Setting("str", "The auto-join expression with which a joining server finds the leader."),
     "holdfast_auto_join_scheme": Setting(
-        "str", "The scheme of the addresses that auto-join finds.", BUILD, "https", ("http", "https")
+        "str", "The scheme of the addresses that auto-join finds.", default="https", choices=("http", "https")
     ),
-    "holdfast_auto_join_port": Setting("int", "The port of the addresses that auto-join finds.", BUILD, "8200"),
-    "holdfast_leader_tls_servername": Setting("str", "The name that the leader's certificate must have.", BUILD),
-    "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration.", CHANGE),
-    "holdfast_environment": Setting(
-        "dict", "Environment variables of the servers' processes, which may be secrets.", CHANGE
-    ),
-    "holdfast_extras": Setting(
-        "list", "Optional features to include in the holdfast archive, such as aws.", f"{BUILD}, drill"
-    ),
+    "holdfast_auto_join_port": Setting("int", "The port of the addresses that auto-join finds.", default="8200"),
+    "holdfast_leader_tls_servername": Setting("str", "The name that the leader's certificate must have."),
+    "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration."),
+    "holdfast_environment": Setting("dict", "Environment variables of the servers' processes, which may be secrets."),
+    "holdfast_extras": Setting("list", "Optional features to include in the holdfast archive, such as aws."),
     # Mounts, policies and roles
     "holdfast_config": Setting(
         "list",
         "The API objects to manage, such as mounts, policies, roles and users. Each entry has `path`, `data`, "
         "`write_only` and `state`.",
-        "build, configure",
     ),
     "holdfast_config_prune": Setting(
-        "list", "API paths below which every object that holdfast_config does not name is deleted.", "build, configure"
+        "list", "API paths below which every object that holdfast_config does not name is deleted."
     ),
     "holdfast_config_resend": Setting(
-        "bool",
-        "Send all `write_only` values of holdfast_config again, but generate no new key.",
-        "build, configure",
-        "false",
+        "bool", "Send all `write_only` values of holdfast_config again, but generate no new key.", default="false"
     ),
     "holdfast_config_resend_only": Setting(
-        "list", "The paths of the entries to send again, such as a user with a changed password.", "build, configure"
+        "list", "The paths of the entries to send again, such as a user with a changed password."
     ),
-    "holdfast_export_file": Setting(
-        "path", "The file on the controller that gets the cluster's configuration.", "export_config"
-    ),
+    "holdfast_export_file": Setting("path", "The file on the controller that gets the cluster's configuration."),
     # PostgreSQL
     "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
     "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
     "holdfast_postgresql_controller_url": Setting(
         "str",
         "The connection string for the controller, if it differs from holdfast_postgresql_url.",
-        "snapshot, restore, clean",
-        "the servers' connection string",
+        default="the servers' connection string",
     ),
     "holdfast_postgresql_table": Setting("str", "The table that holds the data.", default="openbao_kv_store"),
     # Restarts
     "holdfast_restart": Setting(
-        "bool", "Restart servers that run with an older configuration or version.", BUILD, "true"
+        "bool", "Restart servers that run with an older configuration or version.", default="true"
     ),
-    "holdfast_leave_sealed": Setting(
-        "bool", "Never unseal a server. The key holders do that.", f"{CHANGE}, restore, recover_quorum", "false"
-    ),
+    "holdfast_leave_sealed": Setting("bool", "Never unseal a server. The key holders do that.", default="false"),
     "holdfast_partial": Setting(
-        "bool", "Submit the unseal keys even if they are too few. Other key holders add theirs.", "unseal", "false"
+        "bool", "Submit the unseal keys even if they are too few. Other key holders add theirs.", default="false"
     ),
-    "holdfast_reboot": Setting(
-        "bool", "Reboot the hosts instead of restarting the servers.", "rolling_restart", "false"
-    ),
-    "holdfast_reboot_timeout": Setting("int", "Seconds that a reboot may take.", "rolling_restart", "600"),
-    "holdfast_before_host": Setting(
-        "path", "A file of tasks that run on each host before its restart.", "rolling_restart"
-    ),
-    "holdfast_after_host": Setting(
-        "path", "A file of tasks that run on each host after its restart.", "rolling_restart"
-    ),
+    "holdfast_reboot": Setting("bool", "Reboot the hosts instead of restarting the servers.", default="false"),
+    "holdfast_reboot_timeout": Setting("int", "Seconds that a reboot may take.", default="600"),
+    "holdfast_before_host": Setting("path", "A file of tasks that run on each host before its restart."),
+    "holdfast_after_host": Setting("path", "A file of tasks that run on each host after its restart."),
     "holdfast_finish_upgrade": Setting(
-        "bool", "Finish the upgrade. A rollback is impossible afterwards.", "upgrade", "false"
+        "bool", "Finish the upgrade. A rollback is impossible afterwards.", default="false"
     ),
     "holdfast_accept_policies": Setting(
-        "list",
-        "The policies whose holders may become able to get other policies when the upgrade is finished.",
-        "upgrade",
+        "list", "The policies whose holders may become able to get other policies when the upgrade is finished."
     ),
     # Removing servers
     "holdfast_remove": Setting(
         "list",
         "The hosts to remove. Without it, shrink removes the members that the group no longer names. build leaves "
         "them alone.",
-        "shrink, build, recover_quorum",
     ),
-    "holdfast_wipe": Setting("bool", "Stop and wipe the servers that left.", "shrink", "true"),
+    "holdfast_wipe": Setting("bool", "Stop and wipe the servers that left.", default="true"),
     "holdfast_force": Setting(
         "bool",
         "shrink: allow steps that leave no quorum of healthy voters. restore: accept another cluster's snapshot, or "
@@ -301,101 +258,80 @@ SETTINGS = {
         "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
         "rolling_restart: restart servers whose seal does not work. build, grow, recover_quorum: go on although a "
         "port between two hosts is closed.",
-        "shrink, restore, snapshot, rotate_certificates, build, grow, rekey, rolling_restart, recover_quorum",
-        "false",
+        default="false",
     ),
     # Quorum loss
     "holdfast_recover_despite_quorum": Setting(
         "bool",
         "Recover although a quorum of the voters has data. Use it if they cannot elect a leader because their "
         "addresses have changed.",
-        "recover_quorum",
-        "false",
+        default="false",
     ),
     # Snapshots
-    "holdfast_snapshot_file": Setting(
-        "path", "The file to save or to restore.", "snapshot, restore, upgrade, decommission, drill", "a new file"
-    ),
+    "holdfast_snapshot_file": Setting("path", "The file to save or to restore.", default="a new file"),
     "holdfast_snapshot_keep": Setting(
         "int",
         "How many of the newest snapshots to keep in holdfast_snapshot_dir. Files that the playbook did not name are "
         "never deleted.",
-        "snapshot",
-        "all",
+        default="all",
         least=0,
     ),
     "holdfast_snapshot_schedule": Setting(
         "raw",
         "Scheduled snapshots, such as `{to: ':s3:backups/production', every: 1h, keep: 48, environment: {…}}`. "
         "`false` removes the timers. If it is not set, they stay as they are.",
-        f"snapshot_schedule, {BUILD}, rotate_certificates, restore, rekey, status, clean, drill",
     ),
     "holdfast_restore_from": Setting(
         "str",
         "The snapshot to restore from the target of holdfast_snapshot_schedule: its name, a cluster ID for that "
         "cluster's newest snapshot, or `latest`.",
-        "restore",
     ),
-    "holdfast_restore_shares_file": Setting(
-        "path", "The key file that was valid when the snapshot was saved.", "restore, drill"
-    ),
+    "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved."),
     "holdfast_take_over": Setting(
         "bool",
         "On OpenBao and Vault, allow restoring another cluster's snapshot. The servers then revoke its leases and "
         "rotate its database passwords, so that cluster must be gone, or it and its databases unreachable.",
-        "restore",
-        "false",
+        default="false",
     ),
-    "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore, drill, migrate", "600"),
-    "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
+    "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", default="600"),
+    "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", default="true"),
     # Migration
     "holdfast_convert": Setting(
-        "bool", "Convert a snapshot of another product. See [Migrate](migrate.md).", "restore", "false"
+        "bool", "Convert a snapshot of another product. See [Migrate](migrate.md).", default="false"
     ),
     "holdfast_leave_behind": Setting(
         "list",
         "The mounts, features and differences that you accept to lose, as the report names them. Implies "
         "holdfast_convert.",
-        "restore, migrate",
     ),
-    "holdfast_migrate_from": Setting("str", "The inventory group of the old cluster.", "migrate"),
+    "holdfast_migrate_from": Setting("str", "The inventory group of the old cluster."),
     "holdfast_back": Setting(
-        "bool", "Stop the new cluster and start the old one, without the writes since the move.", "migrate", "false"
+        "bool", "Stop the new cluster and start the old one, without the writes since the move.", default="false"
     ),
     # The drill
-    "holdfast_drill_host": Setting("str", "The host of the cluster that runs the drill.", "drill", "a standby"),
+    "holdfast_drill_host": Setting("str", "The host of the cluster that runs the drill.", default="a standby"),
     "holdfast_drill_from": Setting(
         "str",
         "The stored snapshot to try: its name, or a cluster ID for that cluster's newest.",
-        "drill",
-        "the running cluster's newest",
+        default="the running cluster's newest",
     ),
     # Recovery of single items
     "holdfast_items": Setting(
         "list",
         "The KV secrets, folders, KV mounts and policies to recover, such as `secret/app`, `secret/team/` and "
         "`sys/policies/acl/deploy`.",
-        "recover_secrets",
     ),
-    "holdfast_items_overwrite": Setting(
-        "bool", "Also replace items that exist and differ.", "recover_secrets", "false"
-    ),
-    "holdfast_items_to": Setting("str", "The path to copy the items to.", "recover_secrets", "their own paths"),
-    "holdfast_items_before": Setting(
-        "raw", "Use only snapshots from before this time, such as `2026-03-01T14:30Z`.", "recover_secrets"
-    ),
+    "holdfast_items_overwrite": Setting("bool", "Also replace items that exist and differ.", default="false"),
+    "holdfast_items_to": Setting("str", "The path to copy the items to.", default="their own paths"),
+    "holdfast_items_before": Setting("raw", "Use only snapshots from before this time, such as `2026-03-01T14:30Z`."),
     "holdfast_items_max_snapshots": Setting(
-        "int", "How many snapshots to try, from the newest backwards.", "recover_secrets", "24"
+        "int", "How many snapshots to try, from the newest backwards.", default="24"
     ),
     # General
-    "holdfast_confirm": Setting(
-        "str",
-        "The name of the cluster, to confirm a dangerous change.",
-        "restore, shrink, decommission, recover_quorum, build, configure, migrate",
-    ),
-    "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal.", "clean"),
+    "holdfast_confirm": Setting("str", "The name of the cluster, to confirm a dangerous change."),
+    "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal."),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),
-    "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", "status", "true"),
+    "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", default="true"),
     "holdfast_status_hosts": Setting(
         "bool",
         "Log in to the hosts to look for the cause of a failure. The playbook `status` always does for OpenBao and "
@@ -406,8 +342,7 @@ SETTINGS = {
         "int",
         "A certificate that expires within this many days is a problem. If this is not set, at most a fifth of its "
         "lifetime counts.",
-        "status",
-        "14",
+        default="14",
         least=0,
     ),
 }
@@ -452,24 +387,34 @@ ROLE_ONLY = {
     "holdfast_pki_ca_rotation": "holdfast_rotate with the playbook rotate_certificates",
 }
 # The variables that locate the cluster and its files, except those that may hold a password.
-LOCATION_VARIABLES = tuple(
-    name
-    for name, setting in SETTINGS.items()
-    if setting.playbooks == "all"
-    and name not in ("holdfast_token", "holdfast_wait_timeout", "holdfast_adopt_home")
-    and not name.endswith("_url")
+LOCATION_VARIABLES = (
+    "holdfast_group",
+    "holdfast_service",
+    "holdfast_cluster_name",
+    "holdfast_local_dir",
+    "holdfast_home",
+    "holdfast_secrets_dir",
+    "holdfast_shares_file",
+    "holdfast_shares_command",
+    "holdfast_persistent_paths",
+    "holdfast_snapshot_dir",
+    "holdfast_old_keys_dir",
+    "holdfast_token_file",
+    "holdfast_token_command",
+    "holdfast_ca_cert",
+    "holdfast_tls_server_name",
+    "holdfast_storage",
+    "holdfast_postgresql_table",
+    "holdfast_status_hosts",
 )
-# The playbooks that each playbook imports, or whose tasks it shares.
-INCLUDED = {
-    "grow": ("build",),
-    "migrate": ("restore",),
-    "recover_secrets": ("drill",),
-    "renew_certificates": ("build",),
-    "rotate_certificates": ("build",),
-    "upgrade": ("build", "snapshot"),
-    "decommission": ("snapshot", "clean"),
-    "recover_quorum": ("build", "snapshot"),
-}
+# The variables that every playbook reads.
+COMMON_VARIABLES = (
+    *LOCATION_VARIABLES,
+    "holdfast_token",
+    "holdfast_postgresql_url",
+    "holdfast_wait_timeout",
+    "holdfast_adopt_home",
+)
 ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
 CHECKED_LATER = ("holdfast_config",)  # The plan validates these, with a message that shows the right form.
 PLAIN = (str, int, float, list, dict)
@@ -526,22 +471,9 @@ def known() -> set[str]:
     }
 
 
-def used_by(playbook: str) -> set[str]:
-    """Return the names of the variables that a playbook reads.
-
-    Only these are checked for template errors, because other variables may refer to files that this run was not given.
-    """
-    parts = {playbook, *INCLUDED.get(playbook, ())}
-    names = {
-        name
-        for name, setting in SETTINGS.items()
-        if setting.playbooks == "all" or parts & set(setting.playbooks.split(", "))
-    }
-    if parts & {"build", "rolling_restart", "shrink", "clean"}:
-        names |= known() - set(SETTINGS) - {"holdfast_api", "holdfast_plan"}
-    if "drill" in parts:  # It rehearses the upgrade to this archive. The table has no role variables.
-        names.add("holdfast_node_archive")
-    return names
+def role_variables() -> tuple[str, ...]:
+    """Return the names of the roles' variables."""
+    return tuple(sorted(known() - set(SETTINGS) - {"holdfast_api", "holdfast_plan"}))
 
 
 def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:

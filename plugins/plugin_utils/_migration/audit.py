@@ -133,7 +133,7 @@ class AuditMove:
 
 
 def _blocks(plan: Plan) -> list[Table]:
-    return [(plan.hostvars[host].get("_hf_data") or {}).get("audit_blocks") or {} for host in plan.wanted]
+    return [plan.registered(host).data.get("audit_blocks") or {} for host in plan.wanted]
 
 
 def _masked(device: Device) -> Device:

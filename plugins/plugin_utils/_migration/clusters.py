@@ -13,10 +13,14 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    NodeStatus,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options
 
 
@@ -92,10 +96,16 @@ class Clusters:
         """Return a runner for the new cluster after the restore, when it accepts the old cluster's token."""
         return functools.partial(self._run, self.filled, **token_of(self.old))
 
-    def nodes(self, plan: Plan) -> dict[str, ModuleResult]:
+    def nodes(self, plan: Plan) -> dict[str, NodeStatus]:
         """Return the status of each host's server. No token is sent."""
-        found = self._run(
-            plan, "raft_info", tolerate=True, probe=False, timeout=5, token="", token_file="", token_command=[]
+        found = raft_info(
+            functools.partial(self._run, plan),
+            tolerate=True,
+            probe=False,
+            timeout=5,
+            token="",
+            token_file="",
+            token_command=[],
         )
         if "nodes" not in found:
             raise RaftError(f"the cluster {plan.name} cannot be queried: {found.get('msg')}")

@@ -12,6 +12,9 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import HOLDFAST_WITH_IDENTITY
 from ansible_collections.holdfast.raft.plugins.module_utils._products import version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    ClusterInfo,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
@@ -110,7 +113,7 @@ def host_error(plan: Plan, first: str = "") -> str:
     If only the host `first` gets the snapshot, an interrupted run may have emptied the others.
     """
     for host in plan.wanted:
-        seen = plan.hostvars[host].get("_hf_data") or {}
+        seen = plan.registered(host).data
         cases: Cases = (
             (
                 "installed" not in seen,
@@ -131,7 +134,7 @@ def host_error(plan: Plan, first: str = "") -> str:
     return ""
 
 
-def cluster_error(plan: Plan, info: ModuleResult) -> str:
+def cluster_error(plan: Plan, info: ClusterInfo) -> str:
     """Check that a cluster is in service, and that the inventory has all of its members.
 
     `info` is the result of raft_info.
@@ -154,7 +157,7 @@ def cluster_error(plan: Plan, info: ModuleResult) -> str:
     return _first(cases)
 
 
-def version_error(old: Plan, new: Plan, infos: t.Sequence[ModuleResult]) -> str:
+def version_error(old: Plan, new: Plan, infos: t.Sequence[ClusterInfo]) -> str:
     """Check that no server has a version of holdfast that is too old.
 
     `infos` are the results of raft_info for both clusters.

@@ -23,17 +23,20 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.probes import describe_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    ClusterInfo,
+    HostInfo,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
     MemberEntry,
-    ModuleResult,
     Options,
     PlanResult,
 )
 
 
-def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
+def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
     """Return the evidence about the servers that `info` describes."""
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in earlier["members"].values() if member["url"] in nodes]
@@ -49,7 +52,7 @@ def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
         has_keys=os.path.isfile(plan.paths.keys.shares_file),
         in_database=plan.in_database,
         has_schedule=plan.schedule_state == "present",
-        snapshot_target=plan.schedule.to if plan.playbook == "status" and plan.schedule else "",
+        snapshot_target=plan.schedule.to if plan.playbook.diagnoses and plan.schedule else "",
         certificate_days=days,
         missing_files=missing_files(earlier["api"]),
         wrong_keys=earlier.get("wrong_keys", ()),
@@ -80,9 +83,9 @@ def _expected(plan: Plan, member: MemberEntry) -> Expected:
     )
 
 
-def _report(plan: Plan, host: str) -> ModuleResult:
+def _report(plan: Plan, host: str) -> HostInfo:
     """Return the result of raft_host_info for a host. Only the playbook status has a current one."""
-    return (plan.hostvars[host].get("_hf_host") or {}) if plan.playbook == "status" else {}
+    return plan.registered(host).host_info if plan.playbook.diagnoses else {}
 
 
 def uninspected(plan: Plan) -> list[str]:

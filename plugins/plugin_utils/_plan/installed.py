@@ -23,7 +23,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths imp
     PLAYBOOK_DIRS,
     playbook_dir_variants,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 PAGE = "docs/own-repository.md"
@@ -48,47 +47,6 @@ class Destination(t.NamedTuple):
 
     path: pathlib.Path
     template: str
-
-
-def written_by_playbook(plan: Plan) -> list[str]:
-    """Return the paths that get irreplaceable files from this playbook, whatever the state of the cluster is."""
-    paths, variables = plan.paths, plan.variables
-    snapshot = variables.path("holdfast_snapshot_file") or paths.snapshots
-    saves_backup = variables.flag("holdfast_backup", True)
-    replaced_keys = [paths.keys.shares_file, paths.old_keys]
-    written = []
-    if plan.playbook in ("snapshot", "upgrade", "recover_quorum"):
-        written.append(snapshot)
-    elif plan.playbook == "decommission" and saves_backup:
-        written += [snapshot, paths.old_keys]
-    elif plan.playbook in ("clean", "decommission"):
-        if plan.schedule_state or os.path.isdir(paths.snapshots):
-            written.append(paths.old_keys)
-    elif plan.playbook == "migrate" and not variables.flag("holdfast_back"):
-        written += [paths.migration, *replaced_keys]
-    elif plan.playbook == "rekey":
-        written += replaced_keys
-        if plan.pgp_keys:
-            written.append(paths.shares)
-        if plan.rotates_seal_key:
-            written.append(plan.seal_key)
-    elif plan.playbook == "restore":
-        if saves_backup:
-            written.append(paths.snapshots)
-        if variables.text("holdfast_restore_shares_file"):
-            written += replaced_keys
-    return written
-
-
-def written_for_new_cluster(plan: Plan) -> list[str]:
-    """Return the paths that get irreplaceable files when a cluster is built for the first time."""
-    paths = plan.paths
-    written = [plan.variables.path("holdfast_local_dir"), paths.keys.shares_file, plan.seal_key]
-    if paths.certificates.kept:
-        written.append(paths.certificates.directory)
-    if plan.pgp_keys:
-        written.append(paths.shares)
-    return written
 
 
 def write_error(plan: Plan, written: t.Iterable[str]) -> str:
@@ -186,7 +144,7 @@ def _misplaced_variables(plan: Plan) -> dict[str, pathlib.Path]:
     """Return the variables whose paths are inside an installed collection."""
     misplaced: dict[str, pathlib.Path] = {}
     for name in PATH_VARIABLES:
-        if name not in used_by(plan.playbook) and name != "holdfast_pki_dir":
+        if name not in plan.playbook.all_variables and name != "holdfast_pki_dir":
             continue
         path = plan.variables.path(name)
         if _is_misplaced(path):

@@ -12,13 +12,14 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    NodeStatus,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 
-ANY_HOME = ("status", "seal")  # They must work in an emergency, and write nothing on the controller.
-READING = ("unseal", "drill", "recover_secrets", "export_config", "policies")  # An empty home misleads none of them.
-# These give the servers no value from the inventory, so a generated secret is not used.
-NOT_APPLYING = (*ANY_HOME, *READING, "snapshot", "shrink", "clean", "decommission", "renew_certificates")
 ADOPT = "run this job once with holdfast_adopt_home=true"
 
 
@@ -51,7 +52,7 @@ def lost_key_error(*paths: str) -> str:
 def check_home(plan: Plan, run_module: RunModule) -> None:
     """Raise RaftError if a job's home is another cluster's, or is empty although the cluster has been built."""
     paths = plan.paths
-    if not _has_mounted_home(plan) or plan.playbook in ANY_HOME:
+    if not _has_mounted_home(plan) or plan.playbook.home is Home.ANY:
         return
     if plan.variables.flag("holdfast_adopt_home"):
         mark_home(plan, run_module)
@@ -62,7 +63,7 @@ def check_home(plan: Plan, run_module: RunModule) -> None:
                 f"changed. Give each cluster its own holdfast_home. If this cluster replaces that one, {ADOPT}"
             )
     elif (
-        plan.playbook not in READING
+        plan.playbook.home is Home.OWN
         and not plan.foreign(installs=True)
         and _is_empty(plan)
         and cluster_exists(plan, run_module)
@@ -80,7 +81,7 @@ def mark_new_home(plan: Plan, run_module: RunModule, planned: PlanResult) -> Non
 
     With external keys and certificates, an interrupted build leaves no other file there.
     """
-    if plan.playbook == "build" and planned.get("initialized") is False and not _has_data(plan):
+    if plan.playbook.creates_cluster and planned.get("initialized") is False and not _has_data(plan):
         mark_home(plan, run_module)
 
 
@@ -89,7 +90,7 @@ def mark_home(plan: Plan, run_module: RunModule) -> None:
     if (
         _has_mounted_home(plan)
         and not plan.check_mode
-        and plan.playbook not in ANY_HOME
+        and plan.playbook.home is not Home.ANY
         and os.access(plan.paths.home, os.W_OK)
     ):
         mark = Mark(plan.name, _identity(_nodes(plan.api()["url"], run_module)), plan.api()["url"])
@@ -100,7 +101,7 @@ def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str])
     """Raise RaftError if the inventory's lookups have `created` files that end with the job, unless a throw-away
     cluster is built.
     """
-    lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook not in NOT_APPLYING else []
+    lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook.sends_secrets else []
     if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or cluster_exists(plan, run_module)):
         raise RaftError(
             f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is "
@@ -146,23 +147,23 @@ def cluster_exists(plan: Plan, run_module: RunModule) -> bool:
 
 
 def _has_data(plan: Plan) -> bool:
-    return any((plan.hostvars[host].get("_holdfast_node_seen") or {}).get("has_data") for host in plan.wanted)
+    return any(plan.registered(host).inspection.get("has_data") for host in plan.wanted)
 
 
-def _nodes(urls: list[str], run_module: RunModule) -> list[ModuleResult]:
+def _nodes(urls: list[str], run_module: RunModule) -> list[NodeStatus]:
     """Return the state of each server.
 
     No secret is sent, and the wrong home has no CA with which to verify the certificates.
     """
     anonymous = {"token": "", "token_file": "", "token_command": [], "ca_cert": "", "validate_certs": False}
-    return list(run_module("raft_info", url=urls, probe=False, timeout=5, **anonymous)["nodes"])
+    return list(raft_info(run_module, url=urls, probe=False, timeout=5, **anonymous)["nodes"])
 
 
-def _identity(nodes: list[ModuleResult]) -> str:
+def _identity(nodes: list[NodeStatus]) -> str:
     return next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
 
 
-def _is_initialized(nodes: list[ModuleResult]) -> bool:
+def _is_initialized(nodes: list[NodeStatus]) -> bool:
     return any(node["initialized"] for node in nodes)
 
 

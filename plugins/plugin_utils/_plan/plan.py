@@ -16,7 +16,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, check_role_only_variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths, home_of
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, unmanaged_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import (
     RunVariables,
@@ -24,13 +25,12 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
     absolute,
     flag,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Playbook
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, Options, PlanResult
 
 RETIRED = "holdfast_retired"
 RESTART_LOCK_S = 30  # A restart begins a few seconds after the restart check.
 REBOOT_LOCK_S = 60
-# Runs a module on the controller with the given options, and returns its result.
-RunModule = t.Callable[..., t.Dict[str, t.Any]]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,10 +39,10 @@ class Plan:
 
     `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are
     still in the play, which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play
-    started with. In the step `end`, `result` is the result of the task that made the changes.
+    started with. `result` is the result of the task that the step follows.
     """
 
-    playbook: str
+    playbook: Playbook[Plan]
     variables: RunVariables
     groups: t.Mapping[str, t.Sequence[str]]
     hostvars: t.Mapping[str, Variables]
@@ -59,6 +59,22 @@ class Plan:
     @functools.cached_property
     def name(self) -> str:
         return self.variables.text("holdfast_cluster_name", "holdfast")
+
+    @property
+    def home(self) -> str:
+        """Return the cluster's directory on the controller, without reading the files in it."""
+        return home_of(self.variables, self.name)
+
+    @property
+    def old_group(self) -> str:
+        """Return the inventory group of the cluster that this run moves, or an empty string."""
+        if "holdfast_migrate_from" not in self.playbook.variables:
+            return ""
+        return self.variables.text("holdfast_migrate_from")
+
+    def registered(self, host: str) -> Registered:
+        """Return the results that earlier tasks have registered for a host."""
+        return Registered(self.hostvars[host])
 
     @functools.cached_property
     def service(self) -> str:
@@ -158,7 +174,16 @@ class Plan:
 
     @functools.cached_property
     def rotates_seal_key(self) -> bool:
-        return self.playbook == "rekey" and self.variables.flag("holdfast_rotate_seal_key")
+        if "holdfast_rotate_seal_key" not in self.playbook.variables:
+            return False
+        return self.variables.flag("holdfast_rotate_seal_key")
+
+    @property
+    def rotation(self) -> str:
+        """Return the value of holdfast_rotate, or an empty string if the playbook rotates no certificates."""
+        if "holdfast_rotate" not in self.playbook.variables:
+            return ""
+        return self.variables.text("holdfast_rotate", "certificates")
 
     @functools.cached_property
     def reboots(self) -> bool:
@@ -172,7 +197,7 @@ class Plan:
     @property
     def applies_config(self) -> bool:
         """Return whether the playbook applies holdfast_config. Those that only share the plays of build do not."""
-        return self.playbook in ("build", "configure") and not self.variables.text("_hf_part_of")
+        return "holdfast_config" in self.playbook.variables
 
     @functools.cached_property
     def has_config(self) -> bool:
@@ -227,7 +252,7 @@ class Plan:
         """Return the plan as plain data for the playbooks."""
         return {
             "made": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
-            "playbook": self.playbook,
+            "playbook": self.playbook.name,
             "name": self.name,
             "group": self.group,
             "home": self.paths.home,
@@ -270,7 +295,7 @@ class Plan:
 
     def _entry(self, member: Member, node_id: str) -> MemberEntry:
         values = self.hostvars[member.host]
-        configuration = (values.get("_holdfast_node_seen") or {}).get("configuration")
+        configuration = Registered(values).inspection.get("configuration")
         config_dir = values.get("holdfast_node_config_dir") or "/etc/holdfast"
         directory = f"{config_dir}/{values.get('holdfast_node_instance') or 'default'}"
         return {

@@ -6,31 +6,25 @@
 
 from __future__ import annotations
 
+import typing as t
+
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import TOKEN_USED
-
-# The playbook `policies` writes these, with the prefix holdfast-.
-NEEDED = {
-    **{playbook: (playbook,) for playbook in ("status", "snapshot", "restore", "seal", "rekey")},
-    **dict.fromkeys(("build", "grow", "rolling_restart", "shrink"), ("members",)),
-    "upgrade": ("members", "snapshot", "upgrade"),
-    "recover_quorum": ("members", "snapshot"),
-    "rotate_certificates": ("members", "certificates"),
-    "decommission": ("snapshot",),
-}
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Playbook
 
 
-def with_needed_policies(message: str, playbook: str) -> str:
+def with_needed_policies(message: str, playbook: Playbook[t.Any]) -> str:
     """Add the policies that `playbook` needs to an error about a denied request. Return any other message as it is."""
-    names = [f"holdfast-{name}" for name in NEEDED.get(playbook, ())]
-    if TOKEN_USED in message and playbook == "configure":
-        return (
-            f"{message.rstrip('.')}. holdfast_config needs a valid token with a policy for its paths (see "
-            "docs/configure.md)"
-        )
-    if TOKEN_USED not in message or not names or all(f"policy {name}" in message for name in names):
+    names = [f"holdfast-{name}" for name in playbook.policies]
+    if TOKEN_USED not in message or all(f"policy {name}" in message for name in names):
         return message
     needed = f"the policy {names[0]}" if len(names) == 1 else f"the policies {', '.join(names)}"
-    return (
-        f"{message.rstrip('.')}. The playbook {playbook} needs a valid token with {needed} (see "
-        "docs/tokens-and-policies.md)"
-    )
+    advice = f"The playbook {playbook.name} needs a valid token with {needed} (see docs/tokens-and-policies.md)"
+    return f"{message.rstrip('.')}. {advice}"
+
+
+def with_config_policy(message: str) -> str:
+    """Add what holdfast_config needs to an error about a denied request. Return any other message as it is."""
+    if TOKEN_USED not in message:
+        return message
+    advice = "holdfast_config needs a valid token with a policy for its paths (see docs/configure.md)"
+    return f"{message.rstrip('.')}. {advice}"

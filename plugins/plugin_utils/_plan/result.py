@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
+
 Options = t.Dict[str, t.Any]  # the arguments for a module
 ModuleResult = t.Dict[str, t.Any]
 
@@ -42,6 +44,14 @@ class Retention(t.TypedDict):
     stem: str
     ending: str
     keep: int
+
+
+class RollbackSnapshot(t.TypedDict):
+    """The snapshot that a run saves before it changes the version."""
+
+    path: str
+    versions: str  # such as `0.3.0 -> 0.4.0`
+    obstacle: str  # the reason why it cannot be saved, if that is known in advance
 
 
 class SnapshotSource(t.TypedDict):
@@ -107,13 +117,19 @@ class PlanResult(t.TypedDict, total=False):
     has_systemd: bool
     scheduled: list[str]  # the wanted hosts, if they should have a snapshot job
     schedule: str  # the state for snapshot_job, or empty to leave the jobs as they are
-    versions: list[ModuleResult]  # the nodes of raft_info before an upgrade
+
+    # A change of the version
+    versions: list[str]  # the servers' versions before the run
+    rollback_snapshot: RollbackSnapshot
+    saving_first: list[str]  # one host, if that snapshot is saved before the first change
+    saving_after_unseal: list[str]  # one host, if the cluster must be unsealed for that
+    checks_policies: bool
 
     # Builds and restarts. The documentation of cluster_plan describes most of these.
     initialized: bool
     warnings: list[str]  # Ansible shows them.
     settled: bool  # No API work is due, and no host changes.
-    info: ModuleResult
+    info: ClusterInfo
     fresh: list[str]
     restarting: list[str]
     waiting: list[str]

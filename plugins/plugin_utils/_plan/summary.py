@@ -13,9 +13,9 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Finding, Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import failure_tolerance, is_healthy
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
-Info = t.Mapping[str, t.Any]  # the result of raft_info
 COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
 
 
@@ -33,7 +33,7 @@ class Run:
     - `environment`: the file of shell variables for clients. `client`: a client program on this machine. `program`: the
       servers' own.
     - `ui`: the inventory turns the web UI on.
-    - `before`: the nodes that raft_info returned before an upgrade. `finished`: this run made a rollback impossible.
+    - `before`: the servers' versions before the run. `finished`: this run made a rollback impossible.
     """
 
     name: str
@@ -51,12 +51,12 @@ class Run:
     environment: str = ""
     client: str = ""
     program: str = "holdfast"
-    before: t.Sequence[t.Mapping[str, t.Any]] = ()
+    before: t.Sequence[str] = ()
     finished: bool = False
     ui: bool = False
 
 
-def is_built(info: Info, run: Run) -> bool:
+def is_built(info: ClusterInfo, run: Run) -> bool:
     """Return whether the cluster appears to exist.
 
     It does if its servers are unmanaged, if its keys are stored here, or if a server is initialized. Otherwise it does
@@ -70,10 +70,11 @@ def is_built(info: Info, run: Run) -> bool:
     return not (not info["not_answering"] or (run.check_mode and run.newborn) or not known)
 
 
-def upgraded(info: Info, run: Run) -> str:
+def upgraded(info: ClusterInfo, run: Run) -> str:
     """Return the versions before and after the run, such as `0.1.0 -> 0.2.0`, or an empty string if they are equal."""
-    old, new = ({node["version"] for node in nodes if node["reachable"]} for nodes in (run.before, info["nodes"]))
-    return f"{', '.join(sorted(old))} -> {', '.join(sorted(new))}" if old and old != new else ""
+    old = set(run.before)
+    new = {node["version"] for node in info["nodes"] if node["reachable"]}
+    return f"{', '.join(sorted(old))} -> {', '.join(sorted(new))}" if old and new and old != new else ""
 
 
 def table(evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
@@ -104,7 +105,7 @@ def problems(findings: t.Iterable[Finding]) -> list[Finding]:
     return [finding for finding in findings if finding.severity == "problem"]
 
 
-def lines(info: Info, run: Run, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
+def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
     """Return the lines that describe the cluster's state."""
     if not is_built(info, run):
         return [f"cluster {run.name}: not built yet"]
@@ -128,7 +129,7 @@ def lines(info: Info, run: Run, evidence: Evidence, findings: t.Sequence[Finding
     return [*found, *(f"not checked: {text}" for text in run.not_checked), *run.keys]
 
 
-def next_steps(info: Info, run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:
+def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:
     """Return the commands for the operator to run next. While there are problems, these are only their remedies."""
     if not is_built(info, run):
         return [shell.playbook("build")]

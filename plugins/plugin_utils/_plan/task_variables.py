@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unseen import UnseenVariables, import_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import variable_errors
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 
@@ -34,10 +34,10 @@ class TaskVariables:
     templar: t.Any
     warn: t.Callable[[str], None]
 
-    def check(self, plan: Plan) -> None:
+    def check(self, plan: Plan, names: t.Collection[str]) -> None:
         """Warn about ignored variables.
 
-        Raise RaftError if one is invalid, or cannot be templated for a host of the play.
+        Raise RaftError if one is invalid, or if one in `names` cannot be templated for a host of the play.
         """
         run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
         if errors := cut_value_errors() or variable_errors(run_variables):
@@ -50,11 +50,6 @@ class TaskVariables:
         if warning := self._unseen(plan, directories).message(self._inventory_dir):
             self.warn(warning)
 
-        names = used_by(plan.playbook)
-        if plan.rotates_seal_key:
-            names |= used_by("build")
-        if not plan.applies_config:  # A secret that it generates must not stop a recovery.
-            names -= {"holdfast_config"}
         for host, variables in self._of_hosts(plan.play_hosts):
             for warning in ignored_variable_warnings(variables):
                 self.warn(warning)
@@ -72,9 +67,7 @@ class TaskVariables:
         return str(self.values.get("inventory_dir") or "the inventory's directory")
 
     def _unseen(self, plan: Plan, directories: t.Iterable[str]) -> UnseenVariables:
-        hosts = list(plan.play_hosts)
-        if plan.playbook == "migrate":
-            hosts += plan.groups.get(plan.variables.text("holdfast_migrate_from"), ())
+        hosts = [*plan.play_hosts, *plan.groups.get(plan.old_group, ())]
         unseen = UnseenVariables(self.loader, self.values["hostvars"], self.import_variables)
         for directory in directories:
             unseen.search(directory, hosts)

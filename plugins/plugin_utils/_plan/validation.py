@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import glob
 import os
-import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
@@ -24,25 +23,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
-Rule = t.Callable[[Plan], str]
-# Of the playbooks checked, these also work on unmanaged servers.
-SUPPORT_UNMANAGED = ("rolling_restart", "shrink", "recover_quorum")
-STARTING = (
-    "build",
-    "grow",
-    "upgrade",
-    "rotate_certificates",
-    "rolling_restart",
-    "rekey",
-    "unseal",
-    "restore",
-    "recover_quorum",
-)
-
 
 def check_managed_servers(plan: Plan) -> str:
     """Refuse to install or remove servers that this collection does not manage."""
-    return plan.foreign(installs=plan.playbook not in SUPPORT_UNMANAGED)
+    return plan.foreign(installs=True)
+
+
+def check_service_is_known(plan: Plan) -> str:
+    """Refuse to work on the hosts of unmanaged servers unless holdfast_service names their unit."""
+    return plan.foreign(installs=False)
 
 
 def check_local_cluster(plan: Plan) -> str:
@@ -73,7 +62,7 @@ def check_unique_settings(plan: Plan) -> str:
 
 def check_ca_change_covers_all(plan: Plan) -> str:
     """Refuse to change the CA with --limit. The skipped hosts would keep certificates of the old CA."""
-    rotated = plan.playbook == "rotate_certificates" and plan.variables.text("holdfast_rotate").startswith("ca_")
+    rotated = plan.rotation.startswith("ca_")
     left_out = sorted(set(plan.wanted) - set(plan.initial_hosts))
     if not left_out or not (rotated or plan.variables.flag("holdfast_pki_new_ca")):
         return ""
@@ -295,7 +284,7 @@ def check_key_encryption(plan: Plan) -> str:
 
 def check_token_password(plan: Plan) -> str:
     """Refuse a run that would change servers first, and then fail because it cannot decrypt its token."""
-    if plan.playbook not in NEEDS_TOKEN_LATE or not plan.paths.certificates.known:  # Without a CA, no token is sent.
+    if not plan.paths.certificates.known:  # Without a CA, no token is sent.
         return ""
     keys = plan.paths.keys
     if keys.token_command or not _secret_files.is_encrypted(keys.token_file):
@@ -445,9 +434,7 @@ def check_snapshot_storage(plan: Plan) -> str:
 
 
 def check_config(plan: Plan) -> str:
-    """Refuse an invalid holdfast_config or holdfast_config_prune, if the playbook applies them."""
-    if not plan.applies_config:
-        return ""
+    """Refuse an invalid holdfast_config or holdfast_config_prune."""
     variable = "holdfast_config"
     try:
         for entry in entries.parse(plan.variables.value(variable) or []):
@@ -526,7 +513,7 @@ def check_schedule_is_set(plan: Plan) -> str:
 
 def check_in_service(plan: Plan) -> str:
     """Refuse to start or unseal a cluster that a migration has stopped. Another cluster serves the same data."""
-    if plan.playbook not in STARTING or not os.path.exists(plan.paths.out_of_service):
+    if not os.path.exists(plan.paths.out_of_service):
         return ""
     return (
         f"The playbook migrate has taken the cluster {plan.name} out of service, and two clusters must not serve the "
@@ -543,68 +530,9 @@ def snapshot_given(plan: Plan) -> str:
     return plan.variables.path("holdfast_snapshot_file")
 
 
-NEEDS_TOKEN_LATE = ("build", "grow", "upgrade", "rotate_certificates", "rolling_restart", "recover_quorum")
-BUILD = (
-    check_managed_servers,
-    check_unique_settings,
-    check_ca_change_covers_all,
-    check_pgp_keys_with_seal,
-    check_seal_key_storage,
-)
-SCHEDULE = (check_schedule, check_timer_can_run)
-RULES: dict[str, tuple[Rule, ...]] = {
-    "build": (*BUILD, *SCHEDULE, check_config),
-    "snapshot_schedule": (check_schedule_is_set, *SCHEDULE),
-    "drill": (check_drill, check_schedule),
-    "recover_secrets": (check_items, check_drill, check_schedule),
-    "configure": (check_config, check_config_is_set),
-    "export_config": (check_export_file,),
-    "grow": (*BUILD, *SCHEDULE, check_ca_is_present),
-    "upgrade": (*BUILD, *SCHEDULE),
-    "rotate_certificates": (
-        check_managed_servers,
-        check_own_certificates,
-        check_ca_to_rotate,
-        check_unique_settings,
-        check_ca_change_covers_all,
-        check_schedule,
-    ),
-    "rolling_restart": (*BUILD, check_hook_files),
-    "rekey": (check_seal_key_rotation, check_new_key_storage, check_schedule),
-    "shrink": (check_managed_servers, check_removed_hosts, check_removed_hosts_cluster),
-    "recover_quorum": (
-        check_managed_servers,
-        check_raft_storage,
-        check_removed_hosts,
-        check_removed_hosts_cluster,
-        check_recovery_covers_all,
-        check_recovery_confirmation,
-        check_unique_settings,
-        check_ca_is_present,
-        check_snapshot_storage,
-        check_schedule,
-    ),
-    "restore": (
-        check_snapshot_file,
-        check_restore_confirmation,
-        check_key_storage,
-        check_key_encryption,
-        check_schedule,
-    ),
-    "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
-    "decommission": (
-        check_managed_servers,
-        check_decommission_confirmation,
-        check_snapshot_directory,
-        check_old_keys_directory,
-    ),
-    "status": (check_schedule,),
-    "migrate": (check_schedule,),  # Its step `read` checks the two clusters.
-    **dict.fromkeys(("snapshot", "policies", "unseal", "seal", "renew_certificates"), ()),
-}
-
-
 def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
-    rules = (check_local_cluster, check_in_service, *RULES[plan.playbook], check_token_password)
-    return next(filter(None, (rule(plan) for rule in rules)), "")
+    for rule in (check_local_cluster, *plan.playbook.rules):
+        if error := rule(plan):
+            return error
+    return ""

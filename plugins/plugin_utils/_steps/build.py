@@ -11,28 +11,27 @@ from __future__ import annotations
 
 import json
 import os
-import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    Preflight,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_preflight
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import (
     REBOOT_LOCK_S,
     RESTART_LOCK_S,
     Plan,
-    RunModule,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_new_mounts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall, ports, restarts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall, ports, restarts, version_change
 
 # Variables of the holdfast_pki role that the playbooks also read.
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
-
-# copied into the plan
-PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh", "warnings")
 
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -45,12 +44,11 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "ca_key": _ca_key(plan),
         "audit": bool(plan.variables.value("holdfast_audit")),
     }
-    hosts = [{**host, "new_defaults": bool(_seen(plan, host["host"]).get("new_defaults"))} for host in _survey(plan)]
-    found = run_module("raft_preflight", **_options(plan), hosts=hosts, **more, **_closed_ports(plan, hosts))
-    if plan.playbook == "grow" and not found["initialized"]:
-        raise RaftError(
-            "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
-        )
+    hosts = [
+        {**host, "new_defaults": bool(plan.registered(host["host"]).inspection.get("new_defaults"))}
+        for host in _survey(plan)
+    ]
+    found = raft_preflight(run_module, **_options(plan), hosts=hosts, **more, **_closed_ports(plan, hosts))
     seal_key_due = _seal_key_due(plan, found)
     # These restart immediately, because the new configuration may have the seal key that they lack.
     stuck = [] if plan.leave_sealed else found["stuck"]
@@ -58,10 +56,13 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)
     ]
     restarting = [host for host in found["restarting"] if host not in stuck]
+    fresh = [*found["fresh"], *stuck]
+    stopped = [host for host in plan.play_hosts if not plan.registered(host).inspection.get("running")]
     return {
         **_restart_entries(plan, found),
+        **version_change.plan_safeguards(plan, run_module, found, [*stopped, *fresh], restarting),
         **restarts.hand_over(plan, restarting),
-        "fresh": [*found["fresh"], *stuck],
+        "fresh": fresh,
         "restarting": restarting,
         **_membership(plan, found),
         **_network(plan, found),
@@ -77,6 +78,16 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     }
 
 
+def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan a build that never initializes a cluster."""
+    build_plan = build(plan, run_module, earlier)
+    if not build_plan["initialized"]:
+        raise RaftError(
+            "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
+        )
+    return build_plan
+
+
 def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
     """Return the raft_preflight options for hosts whose firewall may keep the controller out."""
     here = [host["host"] for host in hosts if host["present"]]
@@ -84,7 +95,7 @@ def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
     return {"opening": firewall.managed(plan, here, new), "port_advice": firewall.api_advice(plan, here)}
 
 
-def _network(plan: Plan, found: ModuleResult) -> PlanResult:
+def _network(plan: Plan, found: Preflight) -> PlanResult:
     """Return the plan entries for the firewall rules and the port check."""
     here = [host for host in plan.wanted if host in plan.play_hosts]
     opening = firewall.managed(plan, here, new=not found["initialized"])
@@ -100,18 +111,13 @@ def _network(plan: Plan, found: ModuleResult) -> PlanResult:
     }
 
 
-def _seen(plan: Plan, host: str) -> ModuleResult:
-    """Return the result of inspecting a host, or nothing."""
-    return plan.hostvars[host].get("_holdfast_node_seen") or {}
-
-
 def _is_up_to_date(plan: Plan, host: str) -> bool:
     """Return whether the inspection found the host's server running, with nothing to change."""
-    seen = _seen(plan, host)
+    seen = plan.registered(host).inspection
     return bool(seen.get("running")) and not (seen.get("planned") or seen.get("restart"))
 
 
-def _will_serve(plan: Plan, found: ModuleResult) -> bool:
+def _will_serve(plan: Plan, found: Preflight) -> bool:
     """Return whether the cluster serves requests at the end of the run.
 
     Check mode and key holders can leave it sealed.
@@ -120,7 +126,7 @@ def _will_serve(plan: Plan, found: ModuleResult) -> bool:
     return unseals or (found["initialized"] and 2 * len(found["unsealing"]) < len(plan.members) - len(found["joining"]))
 
 
-def _configures(plan: Plan, found: ModuleResult) -> bool:
+def _configures(plan: Plan, found: Preflight) -> bool:
     """Return whether the run applies holdfast_config. Raise RaftError if it has no token for that, or would be refused.
 
     The playbooks that share the plays of build never configure, so their tokens need no permission for it.
@@ -146,7 +152,7 @@ def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
     return asked and (initialized or not (plan.leave_sealed or plan.check_mode))
 
 
-def _seal_key_due(plan: Plan, found: ModuleResult) -> bool:
+def _seal_key_due(plan: Plan, found: Preflight) -> bool:
     """Return whether the playbook has to generate the static seal key, because its file is not on the controller.
 
     Raise RaftError if the servers may already use a static seal key.
@@ -166,12 +172,12 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
     service, reboots = plan.service, plan.reboots
     for host in plan.play_hosts if service else ():
-        if fault := unit_error(plan.hostvars[host].get("_hf_unit") or {}, plan.service_of(host), reboots):
+        if fault := unit_error(plan.registered(host).unit, plan.service_of(host), reboots):
             raise RaftError(f"{host}: {fault}. Nothing was changed")
     hosts = [{**host, "restart": True} for host in _survey(plan)]
     installs = not (service or reboots)
     audit = installs and bool(plan.variables.value("holdfast_audit"))
-    found = run_module("raft_preflight", **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
+    found = raft_preflight(run_module, **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
     away = found["unsealing"] if service and not plan.leave_sealed else []
     if away:
         units = ", ".join(dict.fromkeys(map(plan.service_of, away)))
@@ -190,19 +196,21 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     if found["joining"]:
         way = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(found['joining'])}: not members yet. Nothing was restarted; {way} first.")
-    hand_over = restarts.hand_over(plan, found["restarting"] if installs else [])
-    return {**_restart_entries(plan, found), **hand_over, "restart_tasks": "restart_service" if service else "restart"}
+    updating = found["restarting"] if installs else []
+    return {
+        **_restart_entries(plan, found),
+        **version_change.plan_safeguards(plan, run_module, found, [], updating),
+        **restarts.hand_over(plan, updating),
+        "restart_tasks": "restart_service" if service else "restart",
+    }
 
 
-def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Record the servers' versions at the start of an upgrade.
-
-    Raise RaftError if another product responds at an inventory address.
-    """
+def check_product(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError if another product responds at an inventory address."""
     if not plan.release:  # With a release file, the build inspects the hosts first.
         hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
-        run_module("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
-    return {"versions": run_module("raft_info", probe=False, token="", token_file="", token_command=[])["nodes"]}
+        raft_preflight(run_module, hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
+    return {}
 
 
 def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
@@ -223,7 +231,7 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
     options.update(_closed_ports(plan, hosts))
     return {
         "pki": pki,
-        "certificates_due": run_module("raft_preflight", **options, hosts=hosts, recovery=True)["certificates_due"],
+        "certificates_due": raft_preflight(run_module, **options, hosts=hosts, recovery=True)["certificates_due"],
     }
 
 
@@ -254,7 +262,7 @@ def _options(plan: Plan) -> Options:
 
 def _servers(plan: Plan) -> list[str]:
     """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
-    seen = [_seen(plan, host).get("server") for host in plan.play_hosts]
+    seen = [plan.registered(host).inspection.get("server") for host in plan.play_hosts]
     return sorted(set(filter(None, seen)))
 
 
@@ -289,11 +297,10 @@ def pki_options(plan: Plan) -> Options:
         "servers": [vars(member) for host, member in plan.members.items() if host in plan.play_hosts],
         "allow_ephemeral": variables.flag("holdfast_allow_ephemeral"),
     }
-    if plan.playbook != "rotate_certificates":
+    if not plan.rotation:
         return found
-    what = variables.text("holdfast_rotate", "certificates")
-    if what != "certificates":
-        return {**found, "ca_rotation": what.removeprefix("ca_")}
+    if plan.rotation != "certificates":
+        return {**found, "ca_rotation": plan.rotation.removeprefix("ca_")}
     return {**found, "new_keys": True, "older_than": rotated_after(plan)}
 
 
@@ -306,14 +313,19 @@ def rotated_after(plan: Plan) -> int:
     return 0 if plan.variables.flag("holdfast_force") else 1
 
 
-def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
+def _restart_entries(plan: Plan, found: Preflight) -> PlanResult:
     """Return the plan entries that are needed to restart servers and to show the summary.
 
     Servers that this collection did not install are matched to members by address, whatever their node IDs are.
     """
     seconds = REBOOT_LOCK_S if plan.reboots else RESTART_LOCK_S
-    return {
-        **t.cast(PlanResult, {name: found[name] for name in PREFLIGHT_RESULTS if name in found}),
+    entries: PlanResult = {
+        "initialized": found["initialized"],
+        "settled": found["settled"],
+        "versions": found["versions"],
+        "restarting": found["restarting"],
+        "waiting": found["waiting"],
+        "fresh": found["fresh"],
         **plan.named(found["called"]),
         "api": plan.api(kept=not found["initialized"]),
         "turn": {
@@ -324,6 +336,11 @@ def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
             "timeout": max(plan.variables.number("holdfast_wait_timeout", 120), seconds + 10),
         },
     }
+    if "info" in found:
+        entries["info"] = found["info"]
+    if "warnings" in found:
+        entries["warnings"] = found["warnings"]
+    return entries
 
 
 def _describe_run(plan: Plan) -> str:
@@ -333,7 +350,7 @@ def _describe_run(plan: Plan) -> str:
     return f"a playbook of {plan.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
 
 
-def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
+def _membership(plan: Plan, found: Preflight) -> PlanResult:
     """Return the plan entries for initializing, unsealing and joining servers.
 
     If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any
@@ -345,7 +362,7 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
     first = next((member.url for member in here.values() if member.url in asked), "") if works else ""
     reads = found["token"] or not found["initialized"]
     # In check mode, a server that is not running yet cannot be contacted.
-    predicted = [host for host in here if plan.check_mode and not _seen(plan, host).get("running")]
+    predicted = [host for host in here if plan.check_mode and not plan.registered(host).inspection.get("running")]
     # The key holders unseal these later.
     left = {*found["unsealing"], *found["joining"]} if plan.leave_sealed else set()
     joining = [

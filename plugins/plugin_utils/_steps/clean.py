@@ -15,7 +15,8 @@ import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import LOCK_FILE
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall
 
@@ -37,7 +38,7 @@ def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     ours = noted
     if here and not noted and plan.paths.certificates.known:
         # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
-        ours = bool(run_module("raft_info", probe=False, tolerate=True, url=addresses, token_file=path).get("members"))
+        ours = bool(raft_info(run_module, probe=False, tolerate=True, url=addresses, token_file=path).get("members"))
     return {
         "everybody": earlier["everybody"],
         "firewall": firewall.removal(plan, earlier["everybody"]),
@@ -54,14 +55,12 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
     """
     # No secret is sent, so the certificates need not be verified.
-    asked = (
-        {}
-        if plan.check_mode
-        else run_module(
-            "raft_info", probe=False, url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file=""
-        )
-    )
-    running = [node["url"] for node in asked.get("nodes", ()) if node["initialized"]]
+    nodes = []
+    if not plan.check_mode:
+        nodes = raft_info(
+            run_module, probe=False, url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file=""
+        ).get("nodes", [])
+    running = [node["url"] for node in nodes if node["initialized"]]
     if running:
         raise RaftError(
             f"{', '.join(running)}: an initialised server still responds there, though the servers of the group "
@@ -91,11 +90,7 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     files += [paths.mark, f"{paths.home}/{LOCK_FILE}"]
     if paths.state and not _has_other_servers(paths.state):
         files.append(paths.state)
-    gone = [
-        host
-        for host in plan.play_hosts
-        if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""
-    ]
+    gone = [host for host in plan.play_hosts if plan.registered(host).inspection.get("kept") == ""]
     return {
         "saved": _keys_of_snapshots(plan),
         "files": [path for path in files if os.path.lexists(path)],
@@ -139,7 +134,7 @@ def _keys_of_snapshots(plan: Plan) -> list[Options]:
     """
     paths = plan.paths
     scheduled = plan.schedule_state or any(
-        (plan.hostvars[host].get("_hf_unscheduled") or {}).get("changed") for host in plan.play_hosts
+        plan.registered(host).removed_schedule.get("changed") for host in plan.play_hosts
     )
     if not scheduled and not any(
         glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")

@@ -7,35 +7,55 @@
 from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    NodeStatus,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.download import is_download
 
 
-def candidates(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """List the hosts that could run the drill, so that the playbook finds out which of them it can log in to.
+def read_drill(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the hosts that could run the drill. Raise RaftError if this kind of cluster allows none.
 
-    If this kind of cluster allows no drill, raise RaftError. In a workflow, only say so, because that must not prevent
-    its upgrades.
+    In a workflow, only say so, because that must not prevent its upgrades.
     """
-    if reason := _obstacle(plan):
-        if plan.playbook != "drill" or not plan.variables.text("holdfast_result_snapshot"):
-            raise RaftError(reason)
+    reason = _obstacle(plan, verdict="No drill is possible", verb="Test")
+    if not reason:
+        return {"no_drill": "", "inspecting": _candidates(plan)}
+    if plan.variables.text("holdfast_result_snapshot"):
         return {"no_drill": reason}
-    named = plan.variables.text("holdfast_drill_host")
-    return {
-        "no_drill": "",
-        "inspecting": [named] if named else [host for host in plan.play_hosts if host in plan.wanted],
-    }
+    raise RaftError(reason)
 
 
-def _obstacle(plan: Plan) -> str:
+def read_recovery(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the hosts that could open a snapshot. Raise RaftError if this kind of cluster does not allow that."""
+    if reason := _obstacle(plan, verdict="No snapshot can be opened", verb="Use"):
+        raise RaftError(reason)
+    return {"inspecting": _candidates(plan)}
+
+
+def plan_drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the drill. In an AWX workflow, it tries the snapshot that an earlier job has saved."""
+    return _plan_sandbox(plan, run_module, earlier, plan.variables.path("holdfast_result_snapshot"))
+
+
+def plan_recovery(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the recovery of items. A snapshot that the workflow has just saved would lack a deleted secret."""
+    return _plan_sandbox(plan, run_module, earlier, workflow_snapshot="")
+
+
+def _candidates(plan: Plan) -> list[str]:
+    if chosen_host := plan.variables.text("holdfast_drill_host"):
+        return [chosen_host]
+    return [host for host in plan.play_hosts if host in plan.wanted]
+
+
+def _obstacle(plan: Plan, verdict: str, verb: str) -> str:
     """Return the reason why the inventory allows no drill, or an empty string."""
-    verdict, verb = (
-        ("No drill is possible", "Test") if plan.playbook == "drill" else ("No snapshot can be opened", "Use")
-    )
     if plan.in_database:
         return f"{verdict}, because the data is in PostgreSQL. {verb} the database's own backups instead"
     if plan.leave_sealed and not plan.variables.text("holdfast_restore_shares_file"):
@@ -46,35 +66,41 @@ def _obstacle(plan: Plan) -> str:
     return ""
 
 
-def drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def _plan_sandbox(plan: Plan, run_module: RunModule, earlier: PlanResult, workflow_snapshot: str) -> PlanResult:
     """Choose the host, and the options of raft_drill that hold no secret.
 
     The cluster need not respond, and no token is needed.
     """
-    errors = {host: (plan.hostvars[host].get("_hf_host") or {}).get("error") for host in earlier["inspecting"]}
-    found = run_module("raft_info", probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
+    errors = {host: plan.registered(host).host_info.get("error") for host in earlier["inspecting"]}
+    found = raft_info(run_module, probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
     nodes = dict(zip(plan.wanted, found.get("nodes", ())))
     usable = [host for host, error in errors.items() if not error]
     if not usable:
         raise RaftError(f"no host can run the drill: {'; '.join(f'{host}: {error}' for host, error in errors.items())}")
-    host = min(usable, key=lambda name: _rank(nodes.get(name, {})))
+    host = min(usable, key=lambda name: _rank(nodes.get(name)))
     identities = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
     return {
         "drilling": host,
-        "drill": {"cluster_id": identities.pop() if len(identities) == 1 else "", **_options(plan, host)},
+        "drill": {
+            "cluster_id": identities.pop() if len(identities) == 1 else "",
+            **_options(plan, host, workflow_snapshot),
+        },
     }
 
 
-def _rank(node: ModuleResult) -> int:
+def _rank(node: NodeStatus | None) -> int:
     """Return how unsuitable a server's host is. A standby is best, and the leader is worst."""
-    return 2 if node.get("is_leader") else 0 if node.get("reachable") else 1
+    if node and node["is_leader"]:
+        return 2
+    if node and node["reachable"]:
+        return 0
+    return 1
 
 
-def _options(plan: Plan, host: str) -> Options:
+def _options(plan: Plan, host: str, workflow_snapshot: str) -> Options:
     variables, own = plan.variables, RunVariables(plan.hostvars[host])
     other_shares, wanted = variables.path("holdfast_restore_shares_file"), variables.text("holdfast_drill_from")
-    # In an AWX workflow, an earlier job may have saved the snapshot. That one would lack a deleted secret.
-    saved = "" if wanted or plan.playbook != "drill" else variables.path("holdfast_result_snapshot")
+    saved = "" if wanted else workflow_snapshot
     named = [text for text in map(own.text, ("holdfast_node_archive", "holdfast_release")) if text not in ("", "auto")]
     packages = [text if is_download(text) else absolute(text) for text in named]
     extras = own.names("holdfast_node_extras" if own.has("holdfast_node_extras") else "holdfast_extras")

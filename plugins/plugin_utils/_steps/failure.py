@@ -10,7 +10,8 @@ import re
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 
 # A refusal explains itself. These failures do not, because only the server knows their cause.
@@ -22,7 +23,7 @@ def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleRes
 
     Without `result`, it is the error of the rescued task.
     """
-    results = [plan.result, *(plan.hostvars[host].get("ansible_failed_result") or {} for host in plan.initial_hosts)]
+    results = [plan.result, *(plan.registered(host).failure for host in plan.initial_hosts)]
     fault = next((str(result["msg"]) for result in results if result.get("msg")), "The task above has failed")
     wanted = UNEXPLAINED.search(fault) and plan.variables.flag("holdfast_status_hosts", True)
     return {"fault": fault, "inspecting": list(plan.initial_hosts) if wanted else []}
@@ -39,7 +40,7 @@ def with_logs(plan: Plan, fault: str, inspected: t.Iterable[str]) -> str:
     """Add the errors that raft_host_info has found in the logs of the hosts `inspected` to the message `fault`."""
     logged: dict[str, list[str]] = {}
     for host in inspected:
-        for error in (plan.hostvars[host].get("_hf_host") or {}).get("errors") or ():
+        for error in plan.registered(host).host_info.get("errors") or ():
             logged.setdefault(error, []).append(host)
     quotes = [f"The log of {', '.join(names)} says: {error}" for error, names in logged.items()]
     return ". ".join([fault.rstrip("."), *quotes]) if quotes else fault

@@ -12,9 +12,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._address import endp
 from ansible_collections.holdfast.raft.plugins.module_utils._network.backend import Rule
 from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import is_loopback
 from ansible_collections.holdfast.raft.plugins.module_utils._network.rules import FIREWALLS
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    NetworkFacts,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import flag
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import FirewallPlan, ModuleResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import FirewallPlan
 
 SETTING = "holdfast_firewall"
 
@@ -28,9 +31,9 @@ def applies(plan: Plan) -> bool:
     return not plan.service and not all(map(is_loopback, hosts))
 
 
-def facts(plan: Plan, host: str) -> ModuleResult:
+def facts(plan: Plan, host: str) -> NetworkFacts:
     """Return the inspection's facts about a host's network, or nothing if it is not in the run."""
-    return (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("network") or {}
+    return plan.registered(host).inspection.get("network") or {}
 
 
 def managed(plan: Plan, hosts: t.Sequence[str], new: bool) -> list[str]:

@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import ru
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.audit import AuditMove
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.trial import OpenCopy, Trial
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restore
 
@@ -32,8 +33,8 @@ class Examination:
         api = restore.restore(new, clusters.on_new, {})["api"]
         self._token = {**token_of(new), "token_file": api["token_file"], "token_command": api["token_command"]}
         infos = [
-            clusters.on_old("raft_info", True, probe=False),
-            clusters.on_new("raft_info", True, probe=False, **self._token),
+            raft_info(clusters.on_old, tolerate=True, probe=False),
+            raft_info(clusters.on_new, tolerate=True, probe=False, **self._token),
         ]
         if (
             fault := rules.cluster_error(old, infos[0])
@@ -80,7 +81,9 @@ class Examination:
 
     def _facts(self) -> rules.Facts:
         clusters, seal_key = self._clusters, self._clusters.new.seal_key or None
-        stored = clusters.on_old("raft_info", True, probe=False, token="", token_file=clusters.keys, token_command=[])
+        stored = raft_info(
+            clusters.on_old, tolerate=True, probe=False, token="", token_file=clusters.keys, token_command=[]
+        )
         return rules.Facts(
             old_proofs=clusters.on_old("raft_keys_info", shares_file=clusters.keys, seal_key_file=seal_key),
             new_proofs=clusters.on_new("raft_keys_info", seal_key_file=seal_key, **self._token),

@@ -22,11 +22,13 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import conversion
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.trial import OpenCopy
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restore
@@ -137,7 +139,7 @@ class Migration:
             return {}
         self._require_stopped(self._old, "Stop it, and run again")
         if found.stage == "stopping":
-            last = max(int(self._old.hostvars[host]["_hf_stopped"]["last_index"]) for host in self._old.wanted)
+            last = max(int(self._old.registered(host).data_after_stop["last_index"]) for host in self._old.wanted)
             found.late_entries = max(0, last - found.index)
         with self._or_go_back():
             if self._converts and found.stage == "stopping":
@@ -190,7 +192,7 @@ class Migration:
 
         OpenBao and Vault do not wait for a slow follower during a restore, and then reject it.
         """
-        clusters, ids = self._clusters, restore.node_ids(self._new, "_hf_data")
+        clusters, ids = self._clusters, restore.node_ids(self._new, lambda registered: registered.data)
         if not self._first:
             nodes = clusters.nodes(self._new)
             self._record.report["first"] = max(
@@ -239,8 +241,8 @@ class Migration:
 
     def _join(self) -> PlanResult:
         """Have the servers that lack the snapshot emptied and joined."""
-        clusters, new, ids = self._clusters, self._new, restore.node_ids(self._new, "_hf_data")
-        members = [member["node_id"] for member in clusters.on_copy("raft_info", probe=False)["members"]]
+        clusters, new, ids = self._clusters, self._new, restore.node_ids(self._new, lambda registered: registered.data)
+        members = [member["node_id"] for member in raft_info(clusters.on_copy, probe=False)["members"]]
         if ids[self._first] not in members:
             raise RaftError(
                 f"The data has moved, but the membership of {new.name} cannot be read on {self._first}. Run this again"
@@ -374,7 +376,7 @@ class Migration:
     def _wait_for_leader(self, plan: Plan) -> None:
         self._wait(plan, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
 
-    def _wait(self, plan: Plan, what: str, reached: t.Callable[[t.Iterable[ModuleResult]], bool]) -> None:
+    def _wait(self, plan: Plan, what: str, reached: t.Callable[[t.Iterable[NodeStatus]], bool]) -> None:
         """Wait until the status of a cluster's servers satisfies `reached`, or raise RaftError."""
         deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
         while not reached(self._clusters.nodes(plan).values()):

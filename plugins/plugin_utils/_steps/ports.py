@@ -17,7 +17,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._network.backend imp
 from ansible_collections.holdfast.raft.plugins.module_utils._network.ports import REFUSED, UNRESOLVED
 from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import is_loopback
 from ansible_collections.holdfast.raft.plugins.module_utils._network.rules import FIREWALLS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, PortCheck
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall
 
@@ -62,7 +63,7 @@ def checks(plan: Plan, hosts: t.Sequence[str], joining: t.Collection[str]) -> di
 def verdict(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError if a port is closed that the run needs. Return warnings about the other closed ports."""
     checked, opened = earlier["port_checks"], earlier["firewall"]["node_ids"]
-    predicted = [host for host in opened if plan.check_mode and _result(plan, host, "_hf_firewall").get("changed")]
+    predicted = [host for host in opened if plan.check_mode and plan.registered(host).firewall.get("changed")]
     closed = [
         found
         for found in _failures(plan, checked)
@@ -86,19 +87,18 @@ def verdict(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleRe
 def _failures(plan: Plan, checked: t.Iterable[str]) -> t.Iterator[Failure]:
     owners = {url: (host, kind) for host in plan.members for kind, url in enumerate(_urls(plan, host))}
     for origin in checked:
-        for url, found in _result(plan, origin, "_hf_connected").get("failures", {}).items():
+        for url, found in plan.registered(origin).connections.get("failures", {}).items():
             yield Failure(origin, *owners[url], found["reason"], found["source"])
 
 
 def _is_closed(plan: Plan, checked: t.Mapping[str, PortCheck], found: Failure) -> bool:
     """Return whether the network has caused a failure, and not a server that is down or sealed."""
     if found.target not in checked:
-        is_up = plan.members[found.target].url not in _result(plan, found.origin, "_hf_connected")["failures"]
+        is_up = plan.members[found.target].url not in plan.registered(found.origin).connections["failures"]
         return is_up and found.reason != REFUSED
     address = checked[found.target]["listen"][found.kind]
-    listened = all(
-        address in _result(plan, found.target, name).get("listening", ()) for name in ("_hf_connected", "_hf_listened")
-    )
+    target = plan.registered(found.target)
+    listened = address in target.connections.get("listening", ()) and address in target.listener.get("listening", ())
     return listened or found.reason != REFUSED
 
 
@@ -121,7 +121,7 @@ def _describe(plan: Plan, found: Failure, opened: bool) -> str:
     if not source:
         return f"{problem} Give {origin} a route to that address"
     facts = firewall.facts(plan, target)
-    zone = _result(plan, target, "_hf_listened").get("zones", {}).get(source, "")
+    zone = plan.registered(target).listener.get("zones", {}).get(source, "")
     rule = Rule(endpoint(facts["listen"][kind])[1] if facts else port, source if kind == CLUSTER else "", zone)
     if not facts:
         commands = ", or ".join(backend.advice(rule) for backend in FIREWALLS.values())
@@ -147,8 +147,4 @@ def _urls(plan: Plan, host: str) -> tuple[str, str]:
 
 
 def _is_running(plan: Plan, host: str) -> bool:
-    return bool(_result(plan, host, "_holdfast_node_seen").get("running"))
-
-
-def _result(plan: Plan, host: str, name: str) -> ModuleResult:
-    return plan.hostvars[host].get(name) or {}
+    return bool(plan.registered(host).inspection.get("running"))

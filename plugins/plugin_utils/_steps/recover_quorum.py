@@ -14,17 +14,22 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import h
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, Position
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    NodeStatus,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, preflight_host
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import recovery
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
     MemberEntry,
     ModuleResult,
     PlanResult,
     kept,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, firewall, ports
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, firewall, ports, version_change
 
 FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
 CLUSTER_PORT = 8201
@@ -83,7 +88,7 @@ def verify(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
     members = {host: earlier["members"][host] for host in earlier["starting"]}
     urls, survivor = earlier["asked"], earlier["survivor"]
     nodes = dict(
-        zip(members, run_module("raft_info", url=urls, probe=False, token="", token_file="", token_command=[])["nodes"])
+        zip(members, raft_info(run_module, url=urls, probe=False, token="", token_file="", token_command=[])["nodes"])
     )
     _check_one_cluster(nodes, earlier["host_of"][survivor["node_id"]])
     if earlier["leave_sealed"] and (
@@ -100,7 +105,7 @@ def verify(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
         node_ids=[survivor["node_id"]],
         wait_timeout=plan.variables.number("holdfast_wait_timeout", 120),
     )
-    info = run_module("raft_info", url=urls, probe=False)
+    info = raft_info(run_module, url=urls, probe=False)
     found = {member["node_id"]: member["address"] for member in info["members"]}
     ids = {host: _current_id(plan, member, found) for host, member in members.items()}
     moved = earlier["stage"] == "recover" and endpoint(found.get(survivor["node_id"], "")) != endpoint(
@@ -125,7 +130,7 @@ def verify(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
 def confirm(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
     verified = verify(plan, run_module, earlier)
-    info = run_module("raft_info", url=earlier["asked"], probe=False)
+    info = raft_info(run_module, url=earlier["asked"], probe=False)
     found = {member["node_id"]: member["address"] for member in info["members"]}
     if outside := [verified["host_of"][node_id] for node_id in verified["voters"] if node_id not in found]:
         raise RaftError(
@@ -152,7 +157,7 @@ def confirm(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleRes
     return {}
 
 
-def _check_one_cluster(nodes: t.Mapping[str, ModuleResult], survivor: str) -> None:
+def _check_one_cluster(nodes: t.Mapping[str, NodeStatus], survivor: str) -> None:
     """Raise RaftError if a server that started empty has founded or joined another cluster than that of the host
     `survivor`.
     """
@@ -203,6 +208,8 @@ def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
     keyless, api = automatic or plan.leave_sealed, plan.api()
     return {
         **t.cast(PlanResult, work),
+        # No snapshot can be saved without a quorum. The copy of the data serves for a rollback.
+        **version_change.plan_report(plan, version_change.detect(plan, [host["host"] for host in survey])),
         **build.check_recovery(plan, run_module, survey, keyless),
         "leave_sealed": plan.leave_sealed and not automatic,
         "join_keys": {
@@ -227,7 +234,8 @@ def _network(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.De
 
 def _report(plan: Plan, host: str) -> ModuleResult:
     """Return the newest result of raft_data for a host, or an empty one if the host cannot be reached."""
-    results = [plan.hostvars[host].get(name) or {} for name in ("_hf_started", "_hf_stopped", "_hf_data")]
+    registered = plan.registered(host)
+    results = [registered.data_after_start, registered.data_after_stop, registered.data]
     found = next((result for result in results if "members" in result), None)
     if found is None and not results[-1].get("unreachable"):
         raise Refused(
@@ -293,7 +301,7 @@ def _find_leader(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.H
     Only a server's own claim counts, because OpenBao and Vault keep naming the old leader after quorum loss.
     """
     urls = {member.url: host for host, member in plan.servers(host.name for host in hosts).items()}
-    nodes = run_module("raft_info", url=list(urls), probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
+    nodes = raft_info(run_module, url=list(urls), probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
     for host, node in zip(hosts, nodes):
         if node["reachable"] and node["storage_type"] not in ("", "raft"):
             raise Refused(
@@ -308,7 +316,7 @@ def _find_leader(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.H
             )
     named = sorted({url(node["leader_address"]) for node in nodes if node["leader_address"]} - set(urls))
     if named and not any(node["is_leader"] for node in nodes):
-        nodes = run_module("raft_info", url=named, probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
+        nodes = raft_info(run_module, url=named, probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
     # If the old cluster leads next to a recovered one, the old leader is the one to report.
     leaders = [urls.get(node["url"], node["url"]) for node in nodes if node["is_leader"]]
     recovered = {name for host in hosts if host.unfinished for name in host.membership}
@@ -322,9 +330,9 @@ def _find_leader(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.H
 def _check_survivor(plan: Plan, decision: recovery.Decision) -> None:
     """Refuse a survivor that could not be recovered or started as the inventory describes it."""
     host, values = decision.survivor, plan.hostvars[decision.survivor.name]
-    seen = values.get("_holdfast_node_seen") or {}
+    seen = Registered(values).inspection
     too_old = seen.get("server") == HOLDFAST.name and version_numbers(seen["version"]) < FIRST_WITH_COMMAND
-    if decision.stage == "recover" and (too_old or not values["_hf_data"]["recoverable"]):
+    if decision.stage == "recover" and (too_old or not Registered(values).data["recoverable"]):
         way = (
             f"Install a newer one on {host.name}"
             if plan.service

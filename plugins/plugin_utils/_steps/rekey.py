@@ -9,7 +9,8 @@ from __future__ import annotations
 import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import new_cluster, rolling_restart
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.show import report_keys
@@ -55,7 +56,7 @@ def outcome(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleRes
         said.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
     try:
         lines, fault = report_keys(
-            plan, run_module, run_module("raft_info", probe=False, token="", token_file="", token_command=[])
+            plan, run_module, raft_info(run_module, probe=False, token="", token_file="", token_command=[])
         )
     except RaftError as exc:  # The operator must still learn where the keys are.
         lines, fault = [], str(exc)
@@ -84,7 +85,7 @@ def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRes
                 f"Rotating the seal key needs the {what}, which could not be verified against the cluster: {reason}. "
                 "Nothing was changed"
             )
-    if unnamed := leaving(run_module("raft_info", probe=False), map(vars, plan.members.values()), ()).unnamed:
+    if unnamed := leaving(raft_info(run_module, probe=False), map(vars, plan.members.values()), ()).unnamed:
         raise RaftError(
             f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. "
             "Nothing was changed. Add them, or remove them with the playbook shrink"

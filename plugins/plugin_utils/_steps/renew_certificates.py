@@ -10,7 +10,8 @@ import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, certificate, store
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import ca_name, pki_options
 
@@ -34,7 +35,7 @@ def renew(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResul
     installed = [
         ca_checks.HostCertificates(host, member.url, seen["ca"], seen["certificate"], own=f"{own.directory}/{host}.pem")
         for host, member in plan.members.items()
-        if (seen := plan.hostvars[host].get("_holdfast_node_seen") or {}).get("certificate")
+        if (seen := plan.registered(host).inspection).get("certificate")
         and not plan.hostvars[host].get("holdfast_tls_cert")
     ]
     if not installed:

@@ -13,7 +13,8 @@ import http
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult, kept
 
 
@@ -23,9 +24,7 @@ def hand_over(plan: Plan, restarting: t.Sequence[str]) -> PlanResult:
 
     A change of the version or the seal cannot be undone that way, and holdfast_node reports no `change` for it.
     """
-    seen = {
-        host: plan.hostvars[host].get("_holdfast_node_seen") or {} for host in plan.wanted if host in plan.play_hosts
-    }
+    seen = {host: plan.registered(host).inspection for host in plan.wanted if host in plan.play_hosts}
     changing = [host for host in restarting if seen[host].get("restart")]
     undoable = []
     if (
@@ -45,19 +44,13 @@ def hand_over(plan: Plan, restarting: t.Sequence[str]) -> PlanResult:
     return {"handing_over": changing[-1:] if can_lead else [], "undoable": undoable}
 
 
-def undo(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_rollback(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the rollback after the failed handover in `result`.
 
     Raise RaftError if the configuration is not the cause.
     """
     error, stepping_down = str(plan.result["msg"]), plan.result["stepping_down"]
-    if stepping_down and plan.result["denied"] and plan.playbook != "rolling_restart":
-        return {
-            **kept(earlier),
-            "undoing": [],
-            "warnings": ["the token may not use sys/step-down, so no other server has led before"],
-        }
-    info = run_module("raft_info", probe=False)
+    info = raft_info(run_module, probe=False)
     serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.
     came_back = stepping_down and "timed out" in error and not (info["sealed"] or info["not_answering"])
@@ -68,3 +61,14 @@ def undo(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
         f"{', '.join(earlier['undoable'])}: correct the inventory, and run again. The error was: {error.rstrip('.')}"
     )
     return {**kept(earlier), "undoing": earlier["undoable"], "fault": fault}
+
+
+def plan_rollback_unless_denied(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the rollback, but go on without the handover if the token may not ask the leader to step down."""
+    if plan.result["stepping_down"] and plan.result["denied"]:
+        return {
+            **kept(earlier),
+            "undoing": [],
+            "warnings": ["the token may not use sys/step-down, so no other server has led before"],
+        }
+    return plan_rollback(plan, run_module, earlier)

@@ -8,11 +8,17 @@ from __future__ import annotations
 
 import os
 import time
+import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice import LATEST
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    ClusterInfo,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
     ModuleResult,
     Options,
@@ -33,11 +39,11 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     """
     variables, keys = plan.variables, plan.paths.keys
     # The CA or the token may be missing. The tasks that need them report that.
-    now = run_module("raft_info", probe=False, tolerate=True)
+    now = raft_info(run_module, probe=False, tolerate=True)
     kept = False
     # Never bypass a policy that denies access.
     if keys.apart and now.get("leader") and not now.get("token_known", True):
-        again = run_module("raft_info", probe=False, tolerate=True, token="", **_token_options(plan.api(kept=True)))
+        again = raft_info(run_module, probe=False, tolerate=True, token="", **_token_options(plan.api(kept=True)))
         kept = bool(again.get("members"))
         now = again if kept else now
     knows, leader, others = (
@@ -83,7 +89,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     }
 
 
-def _source(plan: Plan, run_module: RunModule, info: ModuleResult, token: Options) -> SnapshotSource:
+def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options) -> SnapshotSource:
     """Return which stored snapshot to fetch, and on which host.
 
     A standby is preferred, because the download needs disk space.
@@ -141,7 +147,7 @@ def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
     """
     hosts = {member.url: host for host, member in plan.members.items()}
     reopened, emptied = ([hosts.get(url, "") for url in plan.result.get(name, ())] for name in ("restart", "rejoin"))
-    reports = {host: plan.hostvars[host].get("_hf_host") or {} for host in plan.play_hosts}
+    reports = {host: plan.registered(host).host_info for host in plan.play_hosts}
     usable = [host for host, report in reports.items() if report.get("pid") and report.get("has_data")]
     fault = f"{plan.result['msg']}. The snapshot's keys are valid, and are now stored as the cluster's"
     if not reopened and not emptied:
@@ -150,7 +156,7 @@ def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
         raise RaftError(
             f"{fault}. The playbook does this by itself if it can log in to those hosts, and finds their servers"
         )
-    found, ids = restore(plan, run_module, earlier), node_ids(plan, "_hf_host")
+    found, ids = restore(plan, run_module, earlier), node_ids(plan, lambda registered: registered.host_info)
     others = [url for url in found["api"]["url"] if hosts[url] not in emptied]
     return {
         **found,
@@ -164,11 +170,10 @@ def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult
     }
 
 
-def node_ids(plan: Plan, variable: str) -> dict[str, str]:
-    """Return the node ID of each host's server, from the result in `variable` or else from the inventory."""
+def node_ids(plan: Plan, result_of: t.Callable[[Registered], t.Mapping[str, t.Any]]) -> dict[str, str]:
+    """Return the node ID of each host's server, from a registered result or else from the inventory."""
     return {
-        host: (plan.hostvars[host].get(variable) or {}).get("node_id") or member.node_id
-        for host, member in plan.members.items()
+        host: result_of(plan.registered(host)).get("node_id") or member.node_id for host, member in plan.members.items()
     }
 
 

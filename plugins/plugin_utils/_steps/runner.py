@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The order of the checks around a planning step."""
+"""The lock and the checks around a planning step, in their order."""
 
 from __future__ import annotations
 
@@ -10,21 +10,83 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed, jobs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _lock
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed, jobs, written_paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Lock, Playbook, Step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
-
-PLANNING_STEPS = ("read", "plan", "verify")  # These steps return a new plan. The other steps use the existing one.
-WITHOUT_READ_STEP = ("snapshot", "status", "upgrade")
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import failure, ports, show, version_change
 
 
-def is_first_step(playbook: str, name: str, earlier: PlanResult) -> bool:
+def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    return {}
+
+
+# Every playbook has these steps.
+SHARED_STEPS: dict[str, Step[Plan]] = {
+    "read": _add_nothing,
+    "check_ports": ports.verdict,
+    "report_rollback_snapshot": version_change.report_rollback_snapshot,
+    "show": show.show,
+    "find_logs": failure.hosts,
+    "fail": failure.fail,
+}
+# The step names up to version 0.4.0. Each means the first of its new names that the playbook has, or else does nothing.
+RELEASED_STEPS = {
+    "plan": (),
+    "verify": ("plan_rollback", "plan_repair", "plan_joins", "plan_token"),
+    "end": (
+        "check_members",
+        "instruct_key_holders",
+        "list_controller_files",
+        "list_snapshot_keys",
+        "prove_keys",
+        "report_restore",
+        "report_snapshot",
+        "wait_for_leader",
+    ),
+    "rescue": ("find_logs",),
+    "ports": ("check_ports",),
+}
+
+
+def find_step(playbook: Playbook[Plan], name: str) -> Step[Plan]:
+    """Return the function of a playbook's step. Raise RaftError if it has no such step."""
+    steps = {**SHARED_STEPS, **playbook.steps}
+    for candidate in (name, *RELEASED_STEPS.get(name, ())):
+        if candidate in steps:
+            return steps[candidate]
+    if name in RELEASED_STEPS:
+        return _add_nothing
+    raise RaftError(f"The playbook {playbook.name} has no step {name}. Use one of these: {', '.join(steps)}")
+
+
+def returns_plan(name: str) -> bool:
+    """Return whether a step returns a new plan. The other steps use the existing one."""
+    return name in ("read", "verify") or name.startswith("plan")
+
+
+def is_first_step(playbook: Playbook[Plan], name: str, earlier: PlanResult) -> bool:
     """Return whether a step begins its playbook. The earlier plan may be from another import of the same playbook."""
-    if name == "read" or (name == "plan" and playbook in WITHOUT_READ_STEP):
+    if name in ("read", playbook.first_step):
         return True
-    return name in PLANNING_STEPS and earlier.get("playbook") != playbook
+    return returns_plan(name) and earlier.get("playbook") != playbook.name
+
+
+def take_lock(plan: Plan) -> None:
+    """Wait for the lock of each cluster that the run changes, if the playbook's declaration asks for that."""
+    if plan.check_mode or plan.playbook.lock is Lock.NEVER:
+        return
+    if plan.playbook.lock is Lock.IN_AWX and not in_execution_environment():
+        return
+    homes = [plan.home]
+    if plan.old_group:
+        homes.append(old_plan(plan).home)
+    for home in sorted(homes):  # With one order, two migrations cannot wait for each other.
+        _lock.hold(home)
 
 
 def run_step(
@@ -40,23 +102,23 @@ def run_step(
     `generated` has the files that the inventory's lookups have created. `unseen_settings` describes the user's settings
     that this playbook does not get.
     """
+    playbook = plan.playbook
+    step = find_step(playbook, name)
     if name in ("read", "plan"):
         # This comes first, because describing the servers also templates the variables that this playbook does not use.
         jobs.check_generated(plan, run_module, generated)
-        if plan.playbook not in jobs.NOT_APPLYING:
+        if playbook.sends_secrets:
             installed.check_generated(plan, generated)
         jobs.check_home(plan, run_module)
     # Later steps do not validate again, because the run itself changes the files that are checked.
-    if is_first_step(plan.playbook, name, earlier):
+    if is_first_step(playbook, name, earlier):
         if error := first_error(plan):
             raise RaftError(error)
-        installed.check(plan, installed.written_by_playbook(plan))
-    if (plan.playbook, name) == ("build", "plan"):
+        if playbook.written_paths:
+            installed.check(plan, playbook.written_paths(plan))
+    if name == "plan" and playbook.creates_cluster:
         _check_new_cluster(plan, run_module, unseen_settings)
-
-    function = step(plan.playbook, name)
-    result = dict(function(plan, run_module, earlier)) if function else {}
-
+    result = dict(step(plan, run_module, earlier))
     if name == "plan" and result.get("seal_key_due"):
         installed.check(plan, [plan.seal_key])
     if name == "plan" and in_execution_environment():
@@ -64,8 +126,8 @@ def run_step(
         jobs.mark_new_home(plan, run_module, t.cast(PlanResult, result))
     if name == "show" and not result["key_fault"]:
         jobs.mark_home(plan, run_module)
-    if name in PLANNING_STEPS:
-        return {"versions": earlier.get("versions", []), **plan.described(), **result}
+    if returns_plan(name):
+        return {**plan.described(), **result}
     return result
 
 
@@ -74,6 +136,6 @@ def _check_new_cluster(plan: Plan, run_module: RunModule, unseen_settings: str) 
     if unseen_settings:
         error = f"{unseen_settings}. A new cluster is not built without them, so nothing was changed"
     else:
-        error = installed.write_error(plan, installed.written_for_new_cluster(plan))
+        error = installed.write_error(plan, written_paths.of_new_cluster(plan))
     if error and not jobs.cluster_exists(plan, run_module):
         raise RaftError(error)

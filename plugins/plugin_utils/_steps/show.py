@@ -23,6 +23,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding i
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    ClusterInfo,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
@@ -34,15 +37,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence impor
     uninspected,
     unread_snapshots,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
-BUILDS = ("build", "grow", "rotate_certificates")
-REMOVING = ("shrink", "recover_quorum")  # The shell file may name a host that has left.
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
 POLL_INTERVAL_S = 0.5
 NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
-PROVING = ("build", "grow", "rekey", "restore", "migrate")  # The playbook upgrade runs build.
 
 
 def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -71,7 +72,7 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         for problem in summary.problems(diagnose(evidence))
         if problem.rule not in ("unreachable", "snapshot_overdue")
     ]
-    exists = summary.is_built(info, _run_facts(plan, {**plan.described(), "versions": []}, has_shell=False))
+    exists = summary.is_built(info, _run_facts(plan, plan.described(), has_shell=False))
     wanted = (
         exists
         and (unexplained or evidence.product != HOLDFAST.name)
@@ -86,14 +87,15 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
     info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier, read_metrics=False)
-    writes_shell = plan.playbook in BUILDS or (plan.playbook in REMOVING and os.path.isfile(plan.paths.environment))
+    # After a removal, the shell file may name a host that has left.
+    writes_shell = plan.playbook.builds or (plan.playbook.removes_servers and os.path.isfile(plan.paths.environment))
     evidence, commands = gather(plan, info, earlier), _commands(plan, earlier)
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
     keys, key_fault = report_keys(plan, run_module, info)
     run = _run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
     unchecked = []
-    if plan.playbook == "status":
+    if plan.playbook.diagnoses:
         unchecked = [
             *info["not_checked"],
             *unread_snapshots(evidence),
@@ -106,7 +108,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     )
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)
-    if plan.playbook == "build" and not summary.is_built(info, run) and command_line.is_imported_dry_run():
+    if plan.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
         following = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
     said = summary.lines(info, run, evidence, findings) + (["next:", *following] if following else [])
     # The YAML result format folds long list items, which would break the commands. A single string is left intact.
@@ -131,7 +133,7 @@ def unsealed(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleRe
     return {}
 
 
-def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult, **options: t.Any) -> ModuleResult:
+def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult, **options: t.Any) -> ClusterInfo:
     """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers.
 
     Raise RaftError if it never does.
@@ -188,14 +190,14 @@ def _seal_key_options(stored: key_summary.StoredKeys) -> Options:
     return {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
 
 
-def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[list[str], str]:
+def report_keys(plan: Plan, run_module: RunModule, info: ClusterInfo) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     stored = _stored_keys(plan)
     seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
     lines = key_summary.backups(stored, seal_type)
-    if plan.playbook in BUILDS and not any(node["migrates"] for node in info["nodes"]):
+    if plan.playbook.builds and not any(node["migrates"] for node in info["nodes"]):
         lines += key_summary.after_migration(plan.disabled_seals, seal_type)
-    if plan.playbook not in PROVING or plan.check_mode or not info["initialized"]:
+    if not plan.playbook.proves_keys or plan.check_mode or not info["initialized"]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
     if any(node["is_leader"] for node in info["nodes"]) and plan.paths.certificates.known:
@@ -204,11 +206,11 @@ def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[
     return [*verdict, *lines], fault
 
 
-def _read(plan: Plan, run_module: RunModule, **options: t.Any) -> ModuleResult:
+def _read(plan: Plan, run_module: RunModule, **options: t.Any) -> ClusterInfo:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if plan.paths.certificates.known:
-        return run_module("raft_info", **options)
-    return run_module("raft_info", ca_cert="", validate_certs=False, **{**options, **NO_TOKEN})
+        return raft_info(run_module, **options)
+    return raft_info(run_module, ca_cert="", validate_certs=False, **{**options, **NO_TOKEN})
 
 
 def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
@@ -218,6 +220,7 @@ def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
     """
     api = earlier["api"]
     outdated = [*earlier.get("waiting", ()), *earlier.get("restarting", ())]
+    finishes_upgrade = plan.playbook.upgrades and plan.variables.flag("holdfast_finish_upgrade")
     return summary.Run(
         name=plan.name,
         playbook=command_line.playbook(),
@@ -228,13 +231,13 @@ def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
         newborn=not earlier.get("initialized", True),
         check_mode=plan.check_mode,
         # With holdfast_restart=false, these wait for the rolling_restart playbook.
-        waiting=[host for host in outdated if (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("restart")],
+        waiting=[host for host in outdated if plan.registered(host).inspection.get("restart")],
         service=plan.service,
         environment=plan.paths.environment if has_shell else "",
-        before=earlier["versions"],
+        before=earlier.get("versions", ()),
         # OpenBao and Vault cannot roll back once the new version has been leader.
-        finished=plan.variables.flag("holdfast_finish_upgrade") or bool(plan.release),
-        ui=plan.playbook in ("build", "grow") and _has_ui(plan),
+        finished=finishes_upgrade or bool(plan.release or plan.service),
+        ui=plan.playbook.shows_ui and _has_ui(plan),
     )
 
 
@@ -273,7 +276,7 @@ def _shell(plan: Plan, earlier: PlanResult, product: Product) -> str:
     return "" if any(shell_file.is_current(plan.paths.environment, text) for text in texts) else texts[0]
 
 
-def _workflow_stats(info: ModuleResult) -> ModuleResult:
+def _workflow_stats(info: ClusterInfo) -> ModuleResult:
     """Return the statistics that AWX passes to the later jobs of a workflow."""
     data = {
         "holdfast_result_leader": info["leader"],

@@ -11,10 +11,14 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
+from ansible_collections.holdfast.raft.plugins.module_utils._results import (
+    ClusterInfo,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import from_mapping
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
@@ -30,7 +34,7 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     everybody = [vars(member) for member in plan.servers(plan.groups[plan.group]).values()]
     going = plan.servers(host for host in plan.leavers if host not in plan.wanted)
     asked = [member["url"] for member in everybody]
-    info = run_module("raft_info", probe=False, url=asked)
+    info = raft_info(run_module, probe=False, url=asked)
     if not info["members"]:
         raise RaftError(f"The membership cannot be read: {info['membership_error']}")
     found = leaving(info, map(vars, plan.members.values()), map(vars, going.values()), only=bool(plan.removed))
@@ -81,7 +85,7 @@ def _still_listed(plan: Plan) -> str:
     )
 
 
-def _not_wiped(plan: Plan, info: ModuleResult, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
+def _not_wiped(plan: Plan, info: ClusterInfo, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
     """Return a warning for each member that is removed from the cluster, but whose server this run does not stop or
     wipe.
     """
@@ -107,7 +111,7 @@ def _not_wiped(plan: Plan, info: ModuleResult, found: removal.RemovalPlan, wiped
     return warnings
 
 
-def leaving(info: ModuleResult, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
+def leaving(info: ClusterInfo, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
     """Work out which members leave if the `wanted` servers stay and the `going` servers are removed.
 
     `info` is the result of raft_info. If `only` is true, members that the inventory does not name stay.

@@ -15,31 +15,54 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import
     ID_LENGTH,
     TIME_FORMAT,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, Retention
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
 def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Choose the snapshot's file name.
-
-    It includes the cluster ID, because a new cluster may reuse an old one's name and directory.
-    """
-    given, keep = snapshot_given(plan), plan.variables.number("holdfast_snapshot_keep", 0)
-    identity = ""
-    if keep or not given:
-        # A database can be dumped while its servers are down. For Raft storage, the snapshot task reports the error.
-        nodes = run_module("raft_info", probe=False, tolerate=True, timeout=5).get("nodes", ())
-        identity = next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
-    stem = "-".join(filter(None, (f"{plan.paths.snapshots}/{plan.name}", identity[:ID_LENGTH])))
-    ending = "dump" if plan.in_database else "snap"
-    path = given or f"{stem}-{time.strftime(TIME_FORMAT, time.gmtime())}.{ending}"
+    """Choose the snapshot's file, and the older snapshots that count towards holdfast_snapshot_keep."""
+    named_path = snapshot_given(plan)
+    keep = plan.variables.number("holdfast_snapshot_keep", 0)
+    cluster_id = ""
+    if keep or not named_path:
+        cluster_id = _cluster_id(run_module)
+    path = named_path or _new_path(plan, cluster_id)
     return {
         "snapshot_file": path,
         "directories": [os.path.dirname(path)],
         "can_save": not plan.check_mode or os.path.isdir(os.path.dirname(path)),
-        "older": {"stem": stem, "ending": ending, "keep": keep if identity else 0},
+        "older": {"stem": _stem(plan, cluster_id), "ending": _ending(plan), "keep": keep if cluster_id else 0},
     }
+
+
+def new_file(plan: Plan, run_module: RunModule) -> str:
+    """Return the path for a new snapshot in holdfast_snapshot_dir."""
+    return _new_path(plan, _cluster_id(run_module))
+
+
+def _cluster_id(run_module: RunModule) -> str:
+    """Return the cluster's ID, or an empty string. A database can be dumped while its servers are down."""
+    for node in raft_info(run_module, probe=False, tolerate=True, timeout=5).get("nodes", ()):
+        if node["cluster_id"]:
+            return node["cluster_id"]
+    return ""
+
+
+def _new_path(plan: Plan, cluster_id: str) -> str:
+    timestamp = time.strftime(TIME_FORMAT, time.gmtime())
+    return f"{_stem(plan, cluster_id)}-{timestamp}.{_ending(plan)}"
+
+
+def _stem(plan: Plan, cluster_id: str) -> str:
+    """Return the start of a snapshot's path. It has the ID, because a new cluster may reuse an old one's name."""
+    stem = f"{plan.paths.snapshots}/{plan.name}"
+    return f"{stem}-{cluster_id[:ID_LENGTH]}" if cluster_id else stem
+
+
+def _ending(plan: Plan) -> str:
+    return "dump" if plan.in_database else "snap"
 
 
 def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:

@@ -11,7 +11,8 @@ import typing as t
 import pytest
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import known, used_by, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import known, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS
 
 PAGES = sorted(
     [
@@ -66,7 +67,7 @@ def test_the_table_of_variables_names_the_playbooks_that_read_them(playbook: str
     rows = re.findall(r"(?m)^\| `(\w+)` \| \w+ \|[^|]*\| ([^|]+) \|", (ROOT / "docs" / "variables.md").read_text())
     listed = {name for name, playbooks in rows if {"all", playbook} & set(playbooks.split(", "))}
     assert "holdfast_seal" in listed
-    assert listed == used_by(playbook) & {name for name, _playbooks in rows}
+    assert listed == PLAYBOOKS[playbook].all_variables & {name for name, _playbooks in rows}
 
 
 def test_every_playbook_is_in_the_table_of_tokens() -> None:

@@ -12,8 +12,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml")) + sorted((ROOT / "playbooks" / "steps").glob("*.yml"))
 HOSTS = re.compile(
-    r"\{\{ lookup\('holdfast\.raft\.cluster_hosts', holdfast_group \| default\('', true\)(, planned='\w+'(, "
-    r"lock=true)?)?\) \}\}"
+    r"\{\{ lookup\('holdfast\.raft\.cluster_hosts', holdfast_group \| default\('', true\)(, planned='\w+')?\) \}\}"
 )
 
 

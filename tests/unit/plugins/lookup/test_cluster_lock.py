@@ -31,6 +31,16 @@ class Plays:
         task = {"name": "Wait", "ansible.builtin.shell": wait, "run_once": locked, "changed_when": False}
         (place / "play.yml").write_text(json.dumps([{"hosts": "a,b", "gather_facts": False, "tasks": [task]}]))
 
+    def as_playbook(self, name: str, waits: bool = True, when: bool = True) -> None:
+        """Make later plays begin like one of the collection's playbooks, imported twice."""
+        first_task = {"holdfast.raft.cluster_plan": {"playbook": name}, "run_once": True, "when": when}
+        tasks = [first_task, first_task]
+        if waits:
+            tasks.append({"name": "Wait", "raw": f"until test -e {self.place}/go; do sleep 0.1; done"})
+        variables = {"holdfast_group": "all", "holdfast_home": str(self.place), "holdfast_config": []}
+        play = {"hosts": "a", "gather_facts": False, "vars": variables, "tasks": tasks}
+        (self.place / "play.yml").write_text(json.dumps([play]))
+
     def through(self, link: pathlib.Path) -> None:
         """Make later plays reach the directory through a symlink."""
         link.symlink_to(self.place)
@@ -99,4 +109,20 @@ def test_the_second_playbook_waits_for_the_first(plays: Plays, killed: bool) -> 
         plays.until(second, "TASK [Wait]")
     (plays.place / "go").touch()
     assert first.wait() == (-signal.SIGKILL if killed else 0)
+    assert second.wait() == 0
+
+
+def test_the_first_task_takes_the_lock_for_the_whole_run(plays: Plays) -> None:
+    plays.as_playbook("policies")
+    first = plays.start()
+    plays.until(first, "TASK [Wait]")
+    for name, when in (("unseal", True), ("configure", False)):
+        plays.as_playbook(name, waits=False, when=when)
+        other = plays.start()
+        assert not any(SAYS in line for line in other.stdout)
+        assert other.wait() == 0
+    plays.as_playbook("configure", waits=False)
+    second = plays.start()
+    plays.until(second, SAYS)
+    os.kill(first.pid, signal.SIGKILL)  # Its worker survives.
     assert second.wait() == 0

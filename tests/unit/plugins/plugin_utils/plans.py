@@ -8,6 +8,8 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import find_step
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"
@@ -19,6 +21,8 @@ JUDGED: ModuleResult = {
     "seal_type": "",
     "stuck": [],
     "settled": False,
+    "has_leader": True,
+    "versions": [],
     "certificates_due": False,
     "restarting": [],
     "waiting": [],
@@ -45,7 +49,7 @@ def plan(
     groups = {"holdfast": [host for host in hosts if not any(host in others for others in groups.values())], **groups}
     here = [host for host in groups.get("holdfast") or next(iter(groups.values())) if not limit or host in limit]
     return Plan(
-        playbook=playbook,
+        playbook=PLAYBOOKS[playbook],
         variables=RunVariables({"holdfast_home": f"{HOME}/prod", **given}),
         groups={"all": list(hosts), **groups},
         hostvars=hosts,
@@ -55,6 +59,11 @@ def plan(
         check_mode=check_mode,
         result=result,
     )
+
+
+def step(playbook: str, name: str):
+    """Return the function of a playbook's step."""
+    return find_step(PLAYBOOKS[playbook], name)
 
 
 def members(*names: str) -> ModuleResult:

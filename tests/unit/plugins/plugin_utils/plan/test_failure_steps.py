@@ -6,8 +6,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, members, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, members, plan, step
 
 TIMEOUT = "timed out after 9 s waiting for n2"
 
@@ -23,7 +22,7 @@ TIMEOUT = "timed out after 9 s waiting for n2"
 )
 def test_logs_are_read_only_if_they_may_explain_the_failure(message, variables, inspecting):
     hosts = {"n1": {}, "n2": {"ansible_failed_result": {"msg": message}}, "n3": {}}
-    assert step("build", "rescue")(plan(hosts=hosts, **variables), None, {}) == {
+    assert step("build", "find_logs")(plan(hosts=hosts, **variables), None, {}) == {
         "fault": message,
         "inspecting": inspecting,
     }
@@ -31,7 +30,7 @@ def test_logs_are_read_only_if_they_may_explain_the_failure(message, variables, 
 
 def test_a_given_error_counts_before_that_of_a_task():
     hosts = {"n1": {"ansible_failed_result": {"msg": "later"}}}
-    assert step("build", "rescue")(plan(hosts=hosts, result={"msg": "first"}), None, {})["fault"] == "first"
+    assert step("build", "find_logs")(plan(hosts=hosts, result={"msg": "first"}), None, {})["fault"] == "first"
 
 
 @pytest.mark.parametrize(
@@ -60,7 +59,7 @@ def repair(n3=None, **result):
         "n3": {"_hf_host": {**RUNNING["_hf_host"], "node_id": "generated", **(n3 or {})}},
     }
     given = plan("restore", hosts=hosts, result={"msg": "the steps", "leader": URLS[0], **result})
-    return step("restore", "verify")(given, Servers(raft_info=members("n1")), EARLIER)
+    return step("restore", "plan_repair")(given, Servers(raft_info=members("n1")), EARLIER)
 
 
 def test_only_a_follower_without_the_snapshot_is_emptied():

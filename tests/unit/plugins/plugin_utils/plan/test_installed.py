@@ -131,7 +131,8 @@ def test_unseen_settings_stop_only_a_new_cluster():
 )
 def test_a_playbook_is_refused_for_what_it_writes(playbooks, playbook, name, variables, is_refused):
     run = plan(playbook, **variables, **{name: f"{playbooks}/mine"})
-    assert (name in installed.write_error(run, installed.written_by_playbook(run))) is is_refused
+    written = run.playbook.written_paths(run) if run.playbook.written_paths else []
+    assert (name in installed.write_error(run, written)) is is_refused
 
 
 def test_a_second_import_of_a_playbook_is_checked_too(playbooks):

@@ -188,8 +188,8 @@ def run_step(monkeypatch):
     """Provide a function that runs the checks around a step with a preset result, while no server responds."""
 
     def run(job_plan, name, result=(), generated=()):
-        monkeypatch.setattr(runner, "step", lambda *names: lambda *arguments: result)
-        return runner.run_step(job_plan, name, {"playbook": job_plan.playbook}, servers(False, ""), generated)
+        monkeypatch.setattr(runner, "find_step", lambda *names: lambda *arguments: result)
+        return runner.run_step(job_plan, name, {"playbook": job_plan.playbook.name}, servers(False, ""), generated)
 
     return run
 

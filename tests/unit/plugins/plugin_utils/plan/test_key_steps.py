@@ -10,7 +10,7 @@ import os
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show, step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,
     JUDGED,
@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     Servers,
     members,
     plan,
+    step,
 )
 
 STATIC = {"holdfast_seal": {"static": {}}}
@@ -311,4 +312,6 @@ def test_a_restore_says_what_is_left_to_do(home, result, variables, true):
 def test_a_restore_repairs_no_follower_whose_server_was_not_found(remedy, inspection):
     result = {"msg": "n1 is behind", remedy: ["https://n1:8200"]}
     with pytest.raises(RaftError, match="if it can log in to those hosts"):
-        step("restore", "verify")(plan("restore", hosts={"n1": {"_hf_host": inspection}}, result=result), Servers(), {})
+        step("restore", "plan_repair")(
+            plan("restore", hosts={"n1": {"_hf_host": inspection}}, result=result), Servers(), {}
+        )

@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import as_restore, old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import STARTING, first_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 
@@ -124,7 +124,20 @@ def test_a_member_outside_the_inventory_is_refused(tmp_path: pathlib.Path) -> No
     )
 
 
-@pytest.mark.parametrize("playbook", STARTING)
+@pytest.mark.parametrize(
+    "playbook",
+    [
+        "build",
+        "grow",
+        "upgrade",
+        "rotate_certificates",
+        "rolling_restart",
+        "rekey",
+        "unseal",
+        "restore",
+        "recover_quorum",
+    ],
+)
 def test_no_playbook_starts_a_cluster_that_is_out_of_service(tmp_path: pathlib.Path, playbook: str) -> None:
     (tmp_path / "out-of-service").touch()
     assert "out of service" in first_error(plan(playbook, holdfast_home=str(tmp_path)))

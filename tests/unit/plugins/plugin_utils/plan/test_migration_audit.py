@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import re
-import types
 
 import pytest
 import yaml
@@ -12,6 +11,7 @@ import yaml
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import devices_in, masked
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.audit import AuditMove
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 FILE = {"type": "file", "options": {"file_path": "/log/a"}}
 OTHER = {"type": "file", "options": {"file_path": "/log/b"}}
@@ -21,8 +21,8 @@ HTTP = {"type": "http", "options": {"uri": "https://secret@a"}}
 
 def cluster(blocks, wanted=(), service=""):
     hostvars = {"host": {"_hf_data": {"audit_blocks": masked(blocks)}}}
-    variables = types.SimpleNamespace(value={"holdfast_audit": list(wanted)}.get)
-    return types.SimpleNamespace(wanted=["host"], hostvars=hostvars, variables=variables, service=service, group="new")
+    variables = {"holdfast_group": "new", "holdfast_audit": list(wanted), "holdfast_service": service}
+    return plan("migrate", hosts=hostvars, groups={"new": ["host"]}, **variables)
 
 
 def move(target, declared, wanted, built=None, old=None, service="", left=()):

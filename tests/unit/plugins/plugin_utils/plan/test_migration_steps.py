@@ -17,8 +17,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.record im
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.record import Record
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import migrate_stages, step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import migrate_stages
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan, step
 
 STEPS = ("plan", "save", "restore", "unseal", "prove", "settle", "release", "end")
 READING = ("raft_info", "raft_keys_info", "migration_check")
@@ -333,9 +333,11 @@ def test_a_move_is_proven_and_happens_once(tmp_path, target, restored):
     world.calls.clear()
     assert world.run()["moved"] == world.new.hosts
     assert (world.changed, {name.split()[1] for name, _options in world.calls}) == (False, {"raft_info"})
-    assert step("migrate", "verify")(world.planned(), lambda *_module, **_options: {"members": [{}]}, {})["has_token"]
+    assert step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": [{}]}, {})[
+        "has_token"
+    ]
     with pytest.raises(RaftError, match="The data has moved, but holdfast cannot be read with its token"):
-        step("migrate", "verify")(world.planned(), lambda *_module, **_options: {"members": []}, {})
+        step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": []}, {})
 
 
 def interrupted(tmp_path, prepare=lambda _world: None, target="holdfast", **variables):

@@ -11,7 +11,11 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._module import token_source
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import NEEDED, with_needed_policies
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import (
+    with_config_policy,
+    with_needed_policies,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS
 
 
 @pytest.mark.parametrize(
@@ -31,7 +35,7 @@ def test_the_source_and_the_policy_are_named(
 ) -> None:
     monkeypatch.setenv("BAO_TOKEN", "b")
     message = with_needed_policies(
-        f"permission denied{token_source(types.SimpleNamespace(params=options))}", "snapshot"
+        f"permission denied{token_source(types.SimpleNamespace(params=options))}", PLAYBOOKS["snapshot"]
     )
     assert f"the token {source}. The playbook snapshot needs a valid token with the policy holdfast-snapshot" in message
 
@@ -45,11 +49,11 @@ def test_the_source_and_the_policy_are_named(
     ],
 )
 def test_other_errors_stay_as_they_are(message: str, playbook: str) -> None:
-    assert with_needed_policies(message, playbook) == message
+    assert with_needed_policies(message, PLAYBOOKS[playbook]) == message
 
 
 def test_the_configuration_needs_a_policy_of_the_users_own() -> None:
-    assert "with a policy for its paths" in with_needed_policies("the request used the token in /a", "configure")
+    assert "with a policy for its paths" in with_config_policy("the request used the token in /a")
 
 
 def test_the_policies_are_those_of_the_manual() -> None:
@@ -61,4 +65,5 @@ def test_the_policies_are_those_of_the_manual() -> None:
         for names, policies in rows
         for name in re.findall(r"\w+", names)
     }
-    assert {name: documented[name] for name in NEEDED} == NEEDED
+    declared = {name: playbook.policies for name, playbook in PLAYBOOKS.items() if playbook.policies}
+    assert {name: documented[name] for name in declared} == declared

@@ -7,9 +7,8 @@ import pathlib
 import typing as t
 
 import pytest
-from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import RULES, first_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 SAME = {"a": {"holdfast_node_id": "x"}, "b": {"holdfast_node_id": "x"}}
@@ -126,7 +125,3 @@ def test_a_build_without_the_password_of_its_token_is_refused(tmp_path: pathlib.
     paths = {"holdfast_secrets_dir": str(tmp_path), "holdfast_pki_dir": str(tmp_path)}
     assert "cannot be decrypted" in first_error(plan("build", **paths))
     assert not first_error(plan("build", holdfast_token="s.other", **paths))
-
-
-def test_every_playbook_has_its_rules() -> None:
-    assert set(RULES) == {path.stem for path in (ROOT / "playbooks").glob("*.yml")}

@@ -11,8 +11,7 @@ import contextlib
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
 
 NAMES = ("n1", "n2", "n3", "n4", "n5")
 TASKS = ("stopping", "recovering", "emptied", "starting", "joining")

@@ -6,8 +6,8 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restarts, step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restarts
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan, step
 
 PENDING, DONE, UNRELATED = {"restart": True, "change": "a"}, {"change": "a"}, {"change": "b"}
 UPGRADE = {"restart": True, "change": ""}
@@ -88,7 +88,7 @@ STEP_DOWN = {"msg": "timed out", "stepping_down": True, "denied": False}
 )
 def test_when_the_change_is_undone(playbook, failure, info, undoing):
     def run():
-        return step(playbook, "verify")(
+        return step(playbook, "plan_rollback")(
             plan(playbook, result=failure), Servers(raft_info={**SERVING, **info}), {"undoable": ["n2"]}
         )
 

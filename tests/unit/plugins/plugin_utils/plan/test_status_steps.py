@@ -14,10 +14,10 @@ from unittest import mock
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show, step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import show
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, plan, step
 
 
 @pytest.fixture
@@ -51,7 +51,6 @@ def shown(lab, home, playbook="status", **variables):
         )
 
     planned = {
-        "versions": [],
         **run.described(),
         **(step(playbook, "plan")(run, module, {}) if playbook == "status" else {}),
     }

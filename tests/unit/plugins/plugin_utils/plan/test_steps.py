@@ -28,6 +28,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     Servers,
     members,
     plan,
+    step,
 )
 
 
@@ -96,7 +97,7 @@ def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     judged = {**JUDGED, "initialized": False}
     assert build.build(plan(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")
     with pytest.raises(RaftError, match="No server of the inventory is initialised; build the cluster first"):
-        build.build(plan("grow"), Servers(raft_preflight=judged), {})
+        step("grow", "plan")(plan("grow"), Servers(raft_preflight=judged), {})
 
 
 @pytest.mark.parametrize(
@@ -449,14 +450,14 @@ def test_shrink_warns_about_a_removed_server_that_keeps_answering(given: dict[st
     ],
 )
 def test_the_hosts_that_may_run_a_drill(given: dict[str, t.Any], inspecting: list[str]) -> None:
-    assert drill.candidates(plan("drill", **given), Servers(), {}) == {"no_drill": "", "inspecting": inspecting}
+    assert drill.read_drill(plan("drill", **given), Servers(), {}) == {"no_drill": "", "inspecting": inspecting}
 
 
 @pytest.mark.parametrize("given", [{"holdfast_storage": "postgresql"}, {"holdfast_leave_sealed": True}])
 def test_an_impossible_drill_fails_except_in_a_workflow(given: dict[str, t.Any]) -> None:
     with pytest.raises(RaftError, match="No drill is possible"):
-        drill.candidates(plan("drill", **given), Servers(), {})
-    assert drill.candidates(plan("drill", holdfast_result_snapshot="/a.snap", **given), Servers(), {})["no_drill"]
+        drill.read_drill(plan("drill", **given), Servers(), {})
+    assert drill.read_drill(plan("drill", holdfast_result_snapshot="/a.snap", **given), Servers(), {})["no_drill"]
 
 
 def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleResult:
@@ -467,11 +468,11 @@ def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleRes
     hosts = {host: {"_hf_host": {"error": "no login"} if host in failing else {}, **given} for host in HOSTS}
     nodes = [
         {"is_leader": True, "reachable": True, "cluster_id": "a"},
-        {"cluster_id": ""},
-        {"reachable": True, "cluster_id": third_id},
+        {"is_leader": False, "reachable": False, "cluster_id": ""},
+        {"is_leader": False, "reachable": True, "cluster_id": third_id},
     ]
     return dict(
-        drill.drill(
+        drill.plan_drill(
             plan("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}
         )
     )

@@ -34,7 +34,7 @@ def everywhere(state: dict[str, t.Any]) -> dict[str, t.Any]:
 
 
 KEYS = {"needed": ["/ca.pem"], "keys": ["back up /init.json"]}
-OLDER = [{"version": "1.0", "reachable": True}, {"version": "", "reachable": False}]
+OLDER = ["1.0"]
 VAULT = {"service": "vault", "product": "Vault"}
 # The facts about the cluster and about the run, parts of the summary, and the next commands.
 ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]] = {
@@ -110,7 +110,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         ["play upgrade -e holdfast_finish_upgrade=true"],
     ),
     "after an upgrade without a rollback": ({}, {"before": OLDER, "finished": True}, ["version: 1.0 -> 2.0"], []),
-    "an upgrade that changed nothing": ({}, {"before": [{"version": "2.0", "reachable": True}]}, [], []),
+    "an upgrade that changed nothing": ({}, {"before": ["2.0"]}, [], []),
     "an unmanaged server is stopped": (
         {**VAULT, "n3": STOPPED},
         {"service": "vault"},

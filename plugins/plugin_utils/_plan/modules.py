@@ -1,0 +1,25 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The way in which a step runs a module, with the types of the main results."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo, Preflight
+
+# Runs a module on the controller with the given options, and returns its result. It raises RaftError if the module
+# fails. With `tolerate=True`, it returns only `failed` and `msg` instead.
+RunModule = t.Callable[..., t.Dict[str, t.Any]]
+
+
+def raft_info(run_module: RunModule, **options: t.Any) -> ClusterInfo:
+    """Run the module raft_info."""
+    return t.cast(ClusterInfo, run_module("raft_info", **options))
+
+
+def raft_preflight(run_module: RunModule, **options: t.Any) -> Preflight:
+    """Run the module raft_preflight."""
+    return t.cast(Preflight, run_module("raft_preflight", **options))

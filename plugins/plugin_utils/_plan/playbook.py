@@ -1,0 +1,73 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The form of a playbook's declaration. _playbooks.py has the declarations themselves."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import functools
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import COMMON_VARIABLES
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+
+PlanT = t.TypeVar("PlanT")  # This is always plan.Plan, which imports this file.
+Step = t.Callable[[PlanT, RunModule, PlanResult], t.Mapping[str, t.Any]]
+
+
+class Lock(enum.Enum):
+    """The runs of a playbook that take the cluster's lock."""
+
+    ALWAYS = enum.auto()  # It writes to the cluster or its hosts.
+    IN_AWX = enum.auto()  # It only reads the cluster, but jobs take turns with the files in their home.
+    NEVER = enum.auto()  # It must work while another run is stuck, or is waiting for it.
+
+
+class Home(enum.Enum):
+    """The home that a playbook needs as an AWX job. See decision 45."""
+
+    OWN = enum.auto()
+    OWN_OR_EMPTY = enum.auto()  # It only reads there, so an empty home cannot mislead it.
+    ANY = enum.auto()  # It must work in an emergency, and writes nothing on the controller.
+
+
+@dataclasses.dataclass(frozen=True)
+class Playbook(t.Generic[PlanT]):
+    """The declaration of a playbook. The defaults are the safe ones, for a playbook that changes the cluster."""
+
+    name: str
+    lock: Lock = Lock.ALWAYS
+    home: Home = Home.OWN
+    # The variables that it reads besides COMMON_VARIABLES, and the playbooks whose plays or tasks it shares.
+    variables: tuple[str, ...] = ()
+    includes: tuple[Playbook[PlanT], ...] = ()
+    # The checks before any server is contacted. Each returns an error message, or an empty string.
+    rules: tuple[t.Callable[[PlanT], str], ...] = ()
+    # The ACL policies that its token needs, without the prefix holdfast-.
+    policies: tuple[str, ...] = ()
+    # Its own steps of cluster_plan. `read`, and those whose names begin with `plan`, return a new plan.
+    steps: t.Mapping[str, Step[PlanT]] = dataclasses.field(default_factory=dict)
+    first_step: str = "read"
+    # A function that lists the paths where it writes keys or snapshots.
+    written_paths: t.Callable[[PlanT], list[str]] | None = None
+
+    sends_secrets: bool = True  # It gives the servers values from the inventory, which a lookup may have generated.
+    creates_cluster: bool = False  # It is the playbook for a new cluster.
+    builds: bool = False  # It runs the plays of build.yml.
+    upgrades: bool = False  # Its own plays save a snapshot and check the policies, even if no version changes.
+    removes_servers: bool = False
+    proves_keys: bool = False  # It can change the keys, so it ends by trying the stored ones.
+    diagnoses: bool = False  # Its summary uses the reports of the hosts, and lists what was not checked.
+    shows_ui: bool = False  # Its summary has the address of the web UI.
+
+    @functools.cached_property
+    def all_variables(self) -> frozenset[str]:
+        """Return the names of all variables that the playbook and its included playbooks read."""
+        names = {*COMMON_VARIABLES, *self.variables}
+        for included in self.includes:
+            names |= included.all_variables
+        return frozenset(names)

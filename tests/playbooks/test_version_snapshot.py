@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that playbooks other than upgrade save a snapshot before they change the version."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from framework.archives import faulty_archive
+from holdfast import __version__
+
+CHANGE = f"{__version__} -> 9.0.0"
+
+
+@pytest.fixture(scope="module")
+def new_version(tmp_path_factory):
+    archive = faulty_archive(tmp_path_factory.mktemp("new"), f'"{__version__}"', '"9.0.0"')
+    return f"-eholdfast_node_archive={archive}"
+
+
+def play(cluster, *arguments):
+    """Run a playbook, and return its output in one line, and the snapshots that exist afterwards."""
+    directory = cluster.state / "cluster" / "before-change"
+    output = cluster.play(*arguments, f"-eholdfast_snapshot_dir='{directory}'").output
+    return " ".join(output.split()), list(directory.glob("*.snap"))
+
+
+def test_build_saves_a_snapshot_first(built_cluster, new_version):
+    output, (snapshot,) = play(built_cluster, "build", new_version, "--limit=n3")
+    assert re.search(rf"{CHANGE}\), and this snapshot was saved first: .*{snapshot.name}.*Restart the node", output)
+    assert f"version: {__version__} -> {__version__}, 9.0.0" in output
+    assert "Ask which policies a finished upgrade would widen" in output
+
+
+@pytest.mark.gate
+def test_a_postponed_change_is_saved_by_the_restart(built_cluster, new_version):
+    output, snapshots = play(built_cluster, "build", new_version, "--check")
+    assert ("a snapshot would be saved first" in output, snapshots) == (True, [])
+    assert play(built_cluster, "build", new_version, "-eholdfast_restart=false")[1] == []
+    output, snapshots = play(built_cluster, "rolling_restart", new_version)
+    assert len(snapshots) == 1
+    assert f"version: {CHANGE}" in output
+    assert "holdfast_finish_upgrade=true" in output
+    assert play(built_cluster, "build", new_version)[1] == snapshots
+
+
+@pytest.mark.gate
+def test_a_sealed_cluster_is_saved_once_it_is_unsealed(built_cluster, new_version):
+    built_cluster.play("seal")
+    output, snapshots = play(built_cluster, "build", new_version)
+    assert (f"version: {CHANGE}" in output, len(snapshots)) == (True, 1)
+
+
+@pytest.mark.gate
+def test_a_stopped_cluster_is_repaired_with_a_warning(built_cluster, new_version):
+    built_cluster.stop_all()
+    output, snapshots = play(built_cluster, "build", new_version)
+    assert f"No snapshot was saved before the version changes ({CHANGE})" in output
+    assert (f"version: {CHANGE}" in output, snapshots) == (True, [])
+    assert built_cluster.get("kv/a")["data"] == {"v": "kept"}
