@@ -197,7 +197,9 @@ def test_seal_warns_about_servers_that_unseal_only_on_restart(
 
 
 @pytest.mark.usefixtures("two_polls_for_the_next_leader")
-def test_seal_advises_stopping_servers_that_a_restart_would_unseal(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_seal_advises_stopping_servers_that_a_restart_would_unseal(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A restart would not remove the keys from their memory."""
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
