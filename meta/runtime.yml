@@ -65,27 +65,27 @@ plugin_routing:
           This filter keeps working in every later version, and the removal date is only a placeholder.
   modules:
     acl_policy:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     api_objects:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     audit_devices:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     config_export:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     migration_canaries:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     migration_check:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     migration_convert:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     migration_proof:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     migration_target:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_autopilot:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_bootstrap:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_certificate:
       action_plugin: holdfast.raft.holdfast_pki
       deprecation:
@@ -94,30 +94,32 @@ plugin_routing:
           Use holdfast.raft.holdfast_pki.
           This module keeps working in every later version, and the removal date is only a placeholder.
     raft_dump:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_gate:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
+    raft_info:
+      action_plugin: holdfast.raft.api_action
     raft_join:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_keys_info:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_peer:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_preflight:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_rekey:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_seal:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_snapshot:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_step_down:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_tls:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_unseal:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     raft_upgrade:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action
     snapshot_token:
-      action_plugin: holdfast.raft.raft_info
+      action_plugin: holdfast.raft.api_action

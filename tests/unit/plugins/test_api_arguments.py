@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests of the options that modules inherit from holdfast_api, and of where they then run
-(plugins/action/raft_info.py).
+(plugins/action/api_action.py).
 """
 
 from __future__ import annotations
@@ -58,9 +58,9 @@ def test_every_module_in_the_group_uses_the_action_plugin() -> None:
     bound = {
         name
         for name, about in runtime["plugin_routing"]["modules"].items()
-        if about == {"action_plugin": "holdfast.raft.raft_info"}
+        if about == {"action_plugin": "holdfast.raft.api_action"}
     }
-    assert {*bound, "raft_info"} == set(runtime["action_groups"]["raft"])
+    assert bound == set(runtime["action_groups"]["raft"])
     assert set(API_OPTIONS) <= bound
 
 

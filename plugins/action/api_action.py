@@ -4,7 +4,7 @@
 
 """Action plugin shared by all modules that call the API.
 
-meta/runtime.yml binds the modules to it. It is named after one of them because every action plugin needs a module.
+meta/runtime.yml binds the modules to it.
 
 If the variable `holdfast_api` is a dictionary, it supplies the options that the task leaves out. The module then runs
 on the controller without `become`, unless the task has `delegate_to`. Such a task needs no address or keys, and it

@@ -1,0 +1,53 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: api_action
+short_description: Internal. The action plugin of all modules that call the API
+version_added: 0.5.0
+description:
+  - Internal. Every module in the group C(holdfast.raft.raft) runs through this action. A task cannot call it directly.
+  - If the variable C(holdfast_api) is a dictionary, it supplies the options that a task leaves out. The module then
+    runs on the controller without C(become), unless the task has C(delegate_to).
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.info_module
+seealso:
+  - module: holdfast.raft.raft_info
+"""
+
+EXAMPLES = r"""
+- name: Call a module with the connection options in a variable
+  holdfast.raft.raft_info:
+  vars:
+    holdfast_api:
+      url: ["https://10.0.0.1:8200"]
+      ca_cert: /srv/production/ca.pem
+      token_file: /srv/production/init.json
+"""
+
+RETURN = r"""
+msg:
+  description: The advice to call one of the other modules.
+  returned: always
+  type: str
+  sample: api_action does nothing by itself
+"""
+
+from ansible.module_utils.basic import AnsibleModule
+
+
+def main() -> None:
+    """Fail with a hint. This file exists because Ansible documents an action plugin through a module."""
+    module = AnsibleModule(argument_spec={}, supports_check_mode=True)
+    module.fail_json(msg="api_action does nothing by itself: call a module such as holdfast.raft.raft_info")
+
+
+if __name__ == "__main__":
+    main()
