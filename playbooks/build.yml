@@ -107,12 +107,14 @@
 
         - name: Show the next steps for the key holders
           ansible.builtin.debug:
-            msg: "{{ _hf_handover.said }}"
+            msg: "{{ _hf_handover.summary }}"
 
     - name: Unseal and join the servers, if the cluster exists
-      # No server can join before the key holders have unsealed the first one. The next run continues from there.
       when:
-        - not (ansible_check_mode and (_hf_bootstrap is changed or _hf_bootstrap is skipped))
+        # In check mode, a cluster that would be initialized or started cannot be contacted.
+        - not (ansible_check_mode and _hf_bootstrap is changed)
+        - not (ansible_check_mode and _hf_bootstrap is skipped)
+        # No server can join before the key holders have unsealed the first one. The next run continues from there.
         - holdfast_plan.initialized or not holdfast_plan.leave_sealed
       block:
         - name: Unseal the members that are sealed

@@ -17,7 +17,7 @@
       run_once: true
 
 - name: Remove the servers
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='all_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -70,22 +70,22 @@
       holdfast.raft.cluster_plan:
         playbook: clean
         step: list_controller_files
-      register: _hf_rest
+      register: _hf_controller_files
       run_once: true
 
     - name: Warn about keys that are not removed
       ansible.builtin.debug:
-        msg: "WARNING: {{ _hf_rest.kept }}"
+        msg: "WARNING: {{ _hf_controller_files.kept }}"
       run_once: true
-      when: _hf_rest.kept is defined
+      when: _hf_controller_files.kept is defined
 
     - name: Remove the cluster's files from the controller
-      when: _hf_rest.kept is not defined
+      when: _hf_controller_files.kept is not defined
       run_once: true
       block:
         - name: Save the keys of the remaining snapshots
           when:
-            - _hf_rest.saved | length > 0
+            - _hf_controller_files.saved | length > 0
             - not ansible_check_mode
           block:
             - name: Create their directory
@@ -101,33 +101,33 @@
                   decrypt: false
                   mode: "0600"
               diff: false
-              loop: "{{ _hf_rest.saved }}"
+              loop: "{{ _hf_controller_files.saved }}"
 
             - name: Show where the keys are
               ansible.builtin.debug:
                 msg: >-
-                  The snapshots that stay open only with {{ _hf_rest.saved | map(attribute='dest') | join(' and ') }}.
-                  Delete these files with the last of those snapshots
+                  The snapshots that stay open only with {{ _hf_controller_files.saved | map(attribute='dest')
+                  | join(' and ') }}. Delete these files with the last of those snapshots
 
         # They are removed by name, because other clusters may use the same directories.
         - name: Remove the certificates
           holdfast.raft.on_controller:
             pki:
               path: "{{ holdfast_plan.certificate_dir }}"
-              servers: "{{ _hf_rest.certified }}"
+              servers: "{{ _hf_controller_files.certified }}"
               state: absent
-          when: _hf_rest.certified | length > 0
+          when: _hf_controller_files.certified | length > 0
 
         - name: Remove the keys
           holdfast.raft.on_controller:
             file:
               path: "{{ item }}"
               state: absent
-          loop: "{{ _hf_rest.files }}"
+          loop: "{{ _hf_controller_files.files }}"
 
         - name: Remove the directories that are now empty
           holdfast.raft.on_controller:
             command:
-              argv: "{{ ['rmdir', '--'] + _hf_rest.directories }}"
+              argv: "{{ ['rmdir', '--'] + _hf_controller_files.directories }}"
           changed_when: false
           failed_when: false

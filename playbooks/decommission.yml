@@ -34,7 +34,7 @@
         shares_file: "{{ holdfast_plan.api.shares_file }}"
         shares_command: "{{ holdfast_plan.api.shares_command }}"
         seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
-      register: _hf_tried
+      register: _hf_key_trial
       failed_when: false
       run_once: true
       when:
@@ -43,14 +43,15 @@
 
     - name: Stop if the stored keys do not open the last snapshot
       ansible.builtin.assert:
-        that: _hf_tried.msg is not defined
+        that: _hf_key_trial.msg is not defined
         fail_msg: >-
-          The last snapshot could not be opened: {{ _hf_tried.msg | default('') }}. Nothing was removed. Run it from the
-          controller that has this cluster's unseal keys, or name them (holdfast_shares_file, holdfast_shares_command).
-          To end the cluster without a last snapshot, set holdfast_backup=false
+          The last snapshot could not be opened: {{ _hf_key_trial.msg | default('') }}. Nothing was removed. Run it from
+          the controller that has this cluster's unseal keys, or name them
+          (holdfast_shares_file, holdfast_shares_command). To end the cluster without a last snapshot, set
+          holdfast_backup=false
         quiet: true
       run_once: true
-      when: _hf_tried is not skipped
+      when: _hf_key_trial is not skipped
 
     - name: List the key files of the last snapshot
       holdfast.raft.cluster_plan:

@@ -30,7 +30,7 @@
         label: "{{ item[0] }}"
 
 - name: Inspect the hosts of both clusters
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='all_hosts') }}"
   strategy: linear
   gather_facts: false
   vars_files: [vars/plan.yml]
@@ -60,8 +60,8 @@
 
     - name: Show what moves
       ansible.builtin.debug:
-        msg: "{{ holdfast_plan.said }}"
-      when: holdfast_plan.said | length > 0
+        msg: "{{ holdfast_plan.summary }}"
+      when: holdfast_plan.summary | length > 0
       run_once: true
 
     - name: Try the old cluster's audit devices as the server
@@ -151,8 +151,8 @@
 
     - name: Show the proof
       ansible.builtin.debug:
-        msg: "{{ holdfast_plan.said }}"
-      when: holdfast_plan.said | length > 0
+        msg: "{{ holdfast_plan.summary }}"
+      when: holdfast_plan.summary | length > 0
 
 - name: Choose the cluster that serves
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
@@ -204,8 +204,8 @@
 
     - name: Show the outcome
       ansible.builtin.debug:
-        msg: "{{ holdfast_plan.said }}"
-      when: holdfast_plan.said | length > 0
+        msg: "{{ holdfast_plan.summary }}"
+      when: holdfast_plan.summary | length > 0
 
     - name: Fail if the run had to go back
       ansible.builtin.include_tasks: tasks/fail.yml

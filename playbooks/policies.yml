@@ -25,10 +25,11 @@
     - name: Write the policies through the API
       holdfast.raft.acl_policy:
         namespace: ""
-        policies: >-
-          {{ dict(_hf_jobs | map('regex_replace', '^', 'holdfast-')
-                  | zip(query('ansible.builtin.file',
-                              *(_hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl'))))) }}
+        policies: "{{ dict(_hf_policy_names | zip(_hf_policy_texts)) }}"
       run_once: true
       vars:
         _hf_jobs: [status, snapshot, restore, members, upgrade, certificates, seal, rekey, root-token, metrics]
+        _hf_policy_names: "{{ _hf_jobs | map('regex_replace', '^', 'holdfast-') | list }}"
+        _hf_policy_files: >-
+          {{ _hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl') | list }}
+        _hf_policy_texts: "{{ query('ansible.builtin.file', *_hf_policy_files) }}"

@@ -18,7 +18,7 @@
       run_once: true
 
 - name: Read the servers' logs
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='all_hosts') }}"
   strategy: linear
   gather_facts: false
   vars_files: [vars/plan.yml]
@@ -32,7 +32,7 @@
       failed_when: false  # The plan reports errors, and stops the run for all hosts.
 
 - name: Make one server the only voter
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='all_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -46,7 +46,7 @@
       vars:
         holdfast_node_state: planned
       when:
-        - inventory_hostname in holdfast_plan.ours
+        - inventory_hostname in holdfast_plan.managed_hosts
         - _hf_data is not unreachable
 
     - name: Plan and check the recovery
@@ -101,7 +101,7 @@
       vars:
         holdfast_node_state: configured
       when:
-        - inventory_hostname in holdfast_plan.ours
+        - inventory_hostname in holdfast_plan.managed_hosts
         - inventory_hostname in holdfast_plan.stopping
 
     - name: Copy the survivor's data

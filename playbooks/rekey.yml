@@ -67,16 +67,16 @@
             playbook: rekey
             step: prove_keys
             result: "{{ _hf_rekeyed }}"
-          register: _hf_proven
+          register: _hf_key_proof
 
         - name: Show where the old and the new keys are
           ansible.builtin.debug:
-            msg: "{{ _hf_proven.said }}"
+            msg: "{{ _hf_key_proof.summary }}"
 
         - name: Fail if the stored keys are not the cluster's
           ansible.builtin.fail:
-            msg: "{{ _hf_proven.key_fault }}"
-          when: _hf_proven.key_fault | length > 0
+            msg: "{{ _hf_key_proof.key_fault }}"
+          when: _hf_key_proof.key_fault | length > 0
 
 # The stored snapshots need the old keys.
 - name: Store a snapshot of the rekeyed cluster

@@ -27,7 +27,7 @@
         - name: Check that this server has not failed since the plan was made
           holdfast.raft.raft_gate:
             members: "{{ holdfast_plan.url_of }}"
-            node_id: "{{ _hf_me.node_id }}"
+            node_id: "{{ _hf_member.node_id }}"
             state: serving
             leave_sealed: "{{ _hf_leave_sealed }}"
             wait_timeout: "{{ _hf_wait_timeout }}"
@@ -48,7 +48,7 @@
 
     - name: Run the tasks of holdfast_before_host
       ansible.builtin.include_tasks: "{{ holdfast_before_host | holdfast.raft.absolute }}"
-      vars: &theirs
+      vars: &hook_variables
         holdfast_api: false  # Modules in the user's tasks keep their normal target.
       when: holdfast_before_host | default('', true) | length > 0
 
@@ -62,7 +62,7 @@
 
     - name: Run the tasks of holdfast_after_host
       ansible.builtin.include_tasks: "{{ holdfast_after_host | holdfast.raft.absolute }}"
-      vars: *theirs
+      vars: *hook_variables
       when: holdfast_after_host | default('', true) | length > 0
 
 - name: Roll back a configuration with which no server can lead

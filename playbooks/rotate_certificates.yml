@@ -25,9 +25,9 @@
     - name: Check that the token may rotate the cluster port's CA
       holdfast.raft.raft_tls:
       check_mode: true
-      register: _hf_allowed
+      register: _hf_permission
       changed_when: false
-      failed_when: _hf_allowed.status | default(0) == 403 or _hf_allowed.missing is defined
+      failed_when: _hf_permission.status | default(0) == 403 or _hf_permission.missing is defined
       when: _hf_rotates_certificates
       run_once: true
 

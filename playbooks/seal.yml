@@ -21,5 +21,5 @@
 
     - name: Seal the servers through the API
       holdfast.raft.raft_seal:
-        url: "{{ holdfast_plan.here }}"
+        url: "{{ holdfast_plan.play_urls }}"
       run_once: true

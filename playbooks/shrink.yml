@@ -16,7 +16,7 @@
       run_once: true
 
 - name: Remove servers from the cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='all_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true

@@ -53,8 +53,8 @@
 
     - name: Show where the snapshot is
       ansible.builtin.debug:
-        msg: "{{ _hf_outcome.said }}"
-      when: _hf_outcome.said | length > 0
+        msg: "{{ _hf_outcome.summary }}"
+      when: _hf_outcome.summary | length > 0
 
     - name: Remove the snapshots beyond holdfast_snapshot_keep
       holdfast.raft.on_controller:

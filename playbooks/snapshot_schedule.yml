@@ -21,8 +21,17 @@
     - name: Show the schedule
       ansible.builtin.debug:
         msg: >-
-          {{ 'no snapshots are scheduled; the stored ones stay' if holdfast_plan.schedule == 'ended' else
-             'snapshots go to ' ~ holdfast_snapshot_schedule.to
-             ~ ' every ' ~ holdfast_snapshot_schedule.every | default('1h') }}
+          snapshots go to {{ holdfast_snapshot_schedule.to }}
+          every {{ holdfast_snapshot_schedule.every | default('1h') }}
       run_once: true
-      when: not ansible_check_mode
+      when:
+        - holdfast_plan.schedule == 'present'
+        - not ansible_check_mode
+
+    - name: Report that there is no schedule
+      ansible.builtin.debug:
+        msg: no snapshots are scheduled; the stored ones stay
+      run_once: true
+      when:
+        - holdfast_plan.schedule != 'present'
+        - not ansible_check_mode

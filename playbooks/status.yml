@@ -32,8 +32,8 @@
 
     - name: Fail when something is wrong
       ansible.builtin.assert:
-        that: not _hf_shown.fault
-        fail_msg: "{{ _hf_shown.fault }}"
+        that: not _hf_summary.fault
+        fail_msg: "{{ _hf_summary.fault }}"
         quiet: true
       run_once: true
       when: holdfast_status_fail | default('') | holdfast.raft.flag(true)

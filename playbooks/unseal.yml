@@ -24,7 +24,7 @@
       block:
         - name: Unseal the servers through the API
           holdfast.raft.raft_unseal:
-            url: "{{ holdfast_plan.here }}"
+            url: "{{ holdfast_plan.play_urls }}"
             recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
             ignore: "{{ ['uninitialized'] if _hf_partial else [] }}"
             partial: "{{ _hf_partial }}"
@@ -42,8 +42,6 @@
 
     - name: Show the unseal progress
       ansible.builtin.debug:
-        msg: >-
-          {{ _hf_unsealed.progress | dict2items | map(attribute='key') | zip(_hf_unsealed.progress.values())
-          | map('join', ': ') | list }}
+        msg: "{{ _hf_unsealed.progress.items() | map('join', ': ') | list }}"
       run_once: true
       when: _hf_unsealed.progress | length > 0

@@ -29,9 +29,9 @@
     - name: Refuse a token that may not finish the upgrade
       holdfast.raft.raft_upgrade:
       check_mode: true
-      register: _hf_allowed
+      register: _hf_permission
       changed_when: false
-      failed_when: _hf_allowed.status | default(0) == 403 or _hf_allowed.missing is defined
+      failed_when: _hf_permission.status | default(0) == 403 or _hf_permission.missing is defined
       when: _hf_finish_upgrade
       run_once: true
 

@@ -15,7 +15,7 @@
       run_once: true
 
 - name: Inspect the hosts
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='ours') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='managed_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -30,7 +30,7 @@
         holdfast_node_state: planned
 
 - name: Inspect the unmanaged services
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='others') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='unmanaged_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true

@@ -33,7 +33,7 @@
 
         - name: Unseal the servers that have the snapshot
           holdfast.raft.raft_unseal:
-            url: "{{ _hf_me.url }}"
+            url: "{{ _hf_member.url }}"
             wait_timeout: "{{ _hf_wait_timeout }}"
           when: inventory_hostname in holdfast_plan.reopened
 

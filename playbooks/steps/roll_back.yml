@@ -20,14 +20,14 @@
 
     - name: Unseal it
       holdfast.raft.raft_unseal:
-        url: "{{ _hf_me.url }}"
+        url: "{{ _hf_member.url }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       when: not _hf_leave_sealed
 
     - name: Wait for the key holders to unseal it
       holdfast.raft.raft_gate: &serving
         members: "{{ holdfast_plan.url_of }}"
-        node_id: "{{ _hf_me.node_id }}"
+        node_id: "{{ _hf_member.node_id }}"
         state: serving
         wait_timeout: "{{ _hf_wait_timeout }}"
       failed_when: false  # The cluster may have no leader until all servers are rolled back.
@@ -42,12 +42,12 @@
   tasks:
     - name: Wait until the server is back in service
       holdfast.raft.raft_gate: *serving
-      register: _hf_back
+      register: _hf_rolled_back
       failed_when: false
 
     - name: Fail with the errors in the logs
       ansible.builtin.import_tasks: ../tasks/fail.yml
       vars:
         _hf_error: >-
-          {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.fault }}. {{ _hf_back.msg
+          {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.fault }}. {{ _hf_rolled_back.msg
           | default('The cluster serves requests again') }}

@@ -9,7 +9,7 @@
 - name: Wait until this server can restart without quorum loss
   holdfast.raft.raft_gate:
     members: "{{ holdfast_plan.url_of }}"
-    node_id: "{{ _hf_me.node_id }}"
+    node_id: "{{ _hf_member.node_id }}"
     state: dispensable
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_gate
@@ -29,7 +29,7 @@
       - "{{ holdfast_plan.turn.seconds }}"
       - "{{ holdfast_plan.turn.timeout }}"
     stdin: "{{ lookup('ansible.builtin.file', 'turn.sh') }}"
-  register: _hf_turn
+  register: _hf_restart_lock
   changed_when: false
   failed_when: false  # If the lock is not available on that host, the restart check alone decides.
   ignore_unreachable: true
@@ -45,17 +45,17 @@
 
 - name: Refuse to restart a server while another run does
   ansible.builtin.assert:
-    that: _hf_turn.rc | default(0) != 75
+    that: _hf_restart_lock.rc | default(0) != 75
     fail_msg: >-
-      {{ _hf_turn.stdout | default('') }}. Two restarts at once could cause quorum loss, so {{ inventory_hostname }} was
-      not restarted. Run this again when the other one has ended
+      {{ _hf_restart_lock.stdout | default('') }}. Two restarts at once could cause quorum loss, so
+      {{ inventory_hostname }} was not restarted. Run this again when the other one has ended
     quiet: true
-  when: _hf_turn is not skipped
+  when: _hf_restart_lock is not skipped
 
 - name: Repeat the restart check after waiting for the lock
   holdfast.raft.raft_gate:
     members: "{{ holdfast_plan.url_of }}"
-    node_id: "{{ _hf_me.node_id }}"
+    node_id: "{{ _hf_member.node_id }}"
     state: dispensable
     wait_timeout: "{{ holdfast_plan.turn.seconds | int // 2 }}"
-  when: _hf_turn is unreachable or _hf_turn.stdout | default('') == 'waited'
+  when: _hf_restart_lock is unreachable or _hf_restart_lock.stdout | default('') == 'waited'

@@ -3,9 +3,9 @@
 # Joins the hosts in the plan's `joining` to the server at _hf_leader_url, and waits until the plan's voters vote.
 - name: Let every server join
   holdfast.raft.raft_join:
-    url: "{{ _hf_me.url }}"
-    node_id: "{{ _hf_me.node_id }}"
-    non_voter: "{{ _hf_me.non_voter }}"
+    url: "{{ _hf_member.url }}"
+    node_id: "{{ _hf_member.node_id }}"
+    non_voter: "{{ _hf_member.non_voter }}"
     leader_api_addr: "{{ _hf_leader_url }}"
     leader_ca_cert_file: "{{ holdfast_plan.api.ca_cert }}"
     leader_tls_servername: >-

@@ -35,11 +35,11 @@
       holdfast.raft.port_check:
         step: end
         listen: "{{ _hf_ports.listen }}"
-        blocked: >-
-          {{ holdfast_plan.port_checks | map('extract', hostvars, ['_hf_connected', 'failures'])
-             | map('dict2items') | flatten
-             | map(attribute='value.source') | select | unique | list }}
+        blocked: "{{ _hf_failures | map(attribute='value.source') | select | unique | list }}"
       register: _hf_listened
+      vars:
+        _hf_connections: "{{ holdfast_plan.port_checks | map('extract', hostvars, '_hf_connected') | list }}"
+        _hf_failures: "{{ _hf_connections | map(attribute='failures') | map('dict2items') | flatten }}"
 
 - name: Check that the ports are open
   holdfast.raft.cluster_plan:

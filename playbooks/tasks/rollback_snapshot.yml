@@ -31,6 +31,7 @@
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
       register: _hf_dumped
       failed_when: false
+      ignore_errors: true  # The controller's connection string may need a secret that this job lacks.
       when: holdfast_plan.in_database
 
 - name: Warn if the snapshot was not saved

@@ -6,7 +6,7 @@
   holdfast.raft.snapshot_job:
     cluster_name: "{{ holdfast_plan.name }}"
     instance: "{{ _hf_location.instance }}"
-    url: "{{ _hf_me.url }}"
+    url: "{{ _hf_member.url }}"
     cluster_urls: "{{ holdfast_plan.api.url }}"
     schedule: "{{ holdfast_snapshot_schedule if holdfast_plan.schedule == 'present' else omit }}"
     state: "{{ holdfast_plan.schedule }}"

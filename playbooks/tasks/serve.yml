@@ -6,7 +6,7 @@
   block:
     - name: Unseal it
       holdfast.raft.raft_unseal:
-        url: "{{ _hf_me.url }}"
+        url: "{{ _hf_member.url }}"
         recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       when: not _hf_leave_sealed
@@ -14,9 +14,9 @@
     - name: Wait until it serves again, under the address that it is configured with
       holdfast.raft.raft_gate:
         members: "{{ holdfast_plan.url_of }}"
-        node_id: "{{ _hf_me.node_id }}"
+        node_id: "{{ _hf_member.node_id }}"
         state: serving
-        # unknown for unmanaged servers
-        cluster_addr: "{{ _hf_me.cluster_addr if not holdfast_plan.service else omit }}"
+        # The address of an unmanaged server is not known.
+        cluster_addr: "{{ _hf_member.cluster_addr if not holdfast_plan.service else omit }}"
         leave_sealed: "{{ _hf_leave_sealed }}"
         wait_timeout: "{{ _hf_wait_timeout }}"

@@ -5,7 +5,7 @@
     - name: Read the state of the cluster
       holdfast.raft.cluster_plan:
         step: show
-      register: _hf_shown
+      register: _hf_summary
       run_once: true
   rescue:
     - name: Fail with the errors in the logs
@@ -19,19 +19,19 @@
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:
     copy:
-      content: "{{ _hf_shown.shell | string }}"
-      dest: "{{ _hf_shown.shell_file }}"
+      content: "{{ _hf_summary.shell | string }}"
+      dest: "{{ _hf_summary.shell_file }}"
       mode: "0600"
   run_once: true
-  when: _hf_shown.shell | length > 0
+  when: _hf_summary.shell | length > 0
 
 - name: Show the cluster, and what to do next
   ansible.builtin.debug:
-    msg: "{{ _hf_shown.said }}"
+    msg: "{{ _hf_summary.said }}"
   run_once: true
 
 - name: Fail when the stored keys are not the cluster's
   ansible.builtin.fail:
-    msg: "{{ _hf_shown.key_fault }}"
+    msg: "{{ _hf_summary.key_fault }}"
   run_once: true
-  when: _hf_shown.key_fault | length > 0
+  when: _hf_summary.key_fault | length > 0

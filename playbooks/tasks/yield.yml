@@ -6,13 +6,14 @@
 
 - name: Move leadership to another server
   holdfast.raft.raft_step_down:
-    node_ids: ["{{ _hf_me.node_id }}"]
+    node_ids: ["{{ _hf_member.node_id }}"]
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_stepped
   when:
     - holdfast_plan.members | length > 1
     # The restart check has just named the leader, unless it had to wait for the lock.
-    - _hf_gate.leader | default('') in ['', _hf_me.node_id] or _hf_turn.stdout | default('waited') == 'waited'
+    - _hf_gate.leader | default('') in ['', _hf_member.node_id] or _hf_restart_lock.stdout | default('waited') ==
+      'waited'
 
 - name: Take the restart lock on the new leader
   ansible.builtin.include_tasks: gate.yml

@@ -14,15 +14,15 @@ holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
 # The operator's name, which other runs see while this one holds the restart lock.
 _hf_user: "{{ lookup('ansible.builtin.env', 'USER') }}"
 # This host's server, and the settings that may differ between hosts.
-_hf_me: "{{ holdfast_plan.members[inventory_hostname] }}"
+_hf_member: "{{ holdfast_plan.members[inventory_hostname] }}"
 _hf_local: "{{ lookup('holdfast.raft.local_defaults') }}"
 _hf_service: "{{ holdfast_service | default(holdfast_plan.service, true) }}"
 _hf_wait_timeout: "{{ holdfast_wait_timeout | default(120, true) | int }}"
 _hf_become: >-
   {{ _hf_local.holdfast_node_become | default(holdfast_node_become) | default('') | holdfast.raft.flag(true) }}
 _hf_leave_sealed: >-
-  {{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) or holdfast_pgp_keys | default([], true) | length >
-  0 }}
+  {{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false)
+     or holdfast_pgp_keys | default([], true) | length > 0 }}
 _hf_reboot: "{{ holdfast_reboot | default('') | holdfast.raft.flag(false) }}"
 _hf_force: "{{ holdfast_force | default('') | holdfast.raft.flag(false) }}"
 _hf_allow_ephemeral: "{{ holdfast_allow_ephemeral | default('') | holdfast.raft.flag(false) }}"

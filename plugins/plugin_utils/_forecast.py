@@ -22,8 +22,8 @@ def is_users_play(variables: t.Mapping[str, t.Any]) -> bool:
     """Return whether a task belongs to a play of the user, and not to one of the collection's playbooks."""
     directory = pathlib.Path(str(variables.get("playbook_dir"))).resolve()
     is_shipped = PLAYBOOKS.resolve() in (directory, *directory.parents)
-    # The plan alone proves nothing, because it outlasts an imported playbook. _hf_me is set by vars/plan.yml.
-    return not (is_shipped or "_hf_me" in variables)
+    # The plan alone proves nothing, because it outlasts an imported playbook. _hf_member is set by vars/plan.yml.
+    return not (is_shipped or "_hf_member" in variables)
 
 
 def record(predictions: t.Mapping[str, t.Sequence[str]]) -> None:

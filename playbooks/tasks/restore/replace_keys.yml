@@ -48,5 +48,5 @@
       the unseal keys and the token that were stored here before are in {{ _hf_outcome.old_keys_file }} (mode 0600).
       To roll back, give this file as holdfast_restore_shares_file. Delete it once you will not roll back
   when:
-    - holdfast_plan.playbook == 'restore'  # A migration replaces the keys of an empty cluster.
+    - holdfast_plan.old_plan is undefined  # A migration replaces the keys of an empty cluster.
     - holdfast_plan.replaces_keys or _hf_keys_saved is not skipped

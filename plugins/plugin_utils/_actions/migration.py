@@ -34,7 +34,7 @@ def run_step(
     plan: Plan, name: str, earlier: PlanResult, run: RunModule, opener: t.Callable[[Clusters, str, Values], Values]
 ) -> Values:
     """Run a step, and return the plan for the tasks that follow it, without the orders of the previous step."""
-    lists: Values = {key: [] for key in ("stopping", "starting", "rejoining", "said")}
+    lists: Values = {key: [] for key in ("stopping", "starting", "rejoining", "summary")}
     cleared: Values = {**earlier, **lists, "keys_due": False, "changed": False, "made": time.time()}
     if plan.check_mode and name != "plan":
         return cleared

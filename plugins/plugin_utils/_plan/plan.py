@@ -265,9 +265,9 @@ class Plan:
             "old_keys": self.paths.old_keys,
             "service": self.service,
             "wanted": self.wanted,
-            "ours": [] if self.service else self.wanted,
-            "others": self.wanted if self.service else [],  # unmanaged servers
-            "here": [
+            "managed_hosts": [] if self.service else self.wanted,
+            "unmanaged_hosts": self.wanted if self.service else [],  # unmanaged servers
+            "play_urls": [
                 member.url
                 for member in self.servers(host for host in self.play_hosts if host in self.groups[self.group]).values()
             ],

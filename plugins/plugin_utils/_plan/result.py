@@ -105,9 +105,9 @@ class PlanResult(t.TypedDict, total=False):
     old_keys: str
     service: str
     wanted: list[str]
-    ours: list[str]  # the wanted hosts, if this collection manages their servers
-    others: list[str]  # the wanted hosts, if their servers are unmanaged
-    here: list[str]  # the API addresses of the hosts in the play
+    managed_hosts: list[str]  # the wanted hosts, if this collection manages their servers
+    unmanaged_hosts: list[str]  # the wanted hosts, if their servers are unmanaged
+    play_urls: list[str]  # the API addresses of the hosts in the play
     members: dict[str, MemberEntry]  # by host
     url_of: dict[str, str]  # by node ID
     host_of: dict[str, str]  # by node ID
@@ -174,14 +174,14 @@ class PlanResult(t.TypedDict, total=False):
     snapshots: str
 
     # shrink and clean
-    everybody: list[str]
+    all_hosts: list[str]
     removed: list[str]
     leaving: list[str]  # node IDs
     wiped: list[str]
     left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
     removal_warnings: list[str]
     still_listed: str  # the warning about removed hosts that are still in the group
-    needing: list[str]  # the API addresses of the servers that may need the stored keys
+    key_user_urls: list[str]  # the API addresses of the servers that may need the stored keys
     shares_file: str
     keeps: bool  # The stored keys may belong to another cluster.
     owners: list[str]  # the API addresses that are recorded beside the key file
@@ -199,10 +199,10 @@ class PlanResult(t.TypedDict, total=False):
     # steps/rejoin.yml, which also reads `emptied`, `leaving` and the keys for joining
     rejoining: list[str]
     reopened: list[str]  # These keep their data, and are restarted and unsealed.
-    # migrate, which also has `everybody`, `stopping`, `starting` and the keys of restore
+    # migrate, which also has `all_hosts`, `stopping`, `starting` and the keys of restore
     old_plan: Options  # the plan for the old cluster's hosts
     old_home: str
-    said: list[str]  # the lines to show
+    summary: list[str]  # the lines to show
     audit_devices: Options  # those that the new cluster's hosts must be able to use
     findings: list[Options]  # the differences that the trial has found
     refusal: str  # the reasons against the move, or empty

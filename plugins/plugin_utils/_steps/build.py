@@ -410,7 +410,7 @@ def key_holder_steps(plan: Plan, _run_module: RunModule, earlier: PlanResult) ->
         else f"Give each key holder one of the unseal keys in {plan.paths.keys.place}, and delete them there."
     )
     return {
-        "said": (
+        "summary": (
             f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "
             f"{earlier['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook "
             "holdfast.raft.unseal with that key (holdfast_shares_file) and holdfast_partial=true. Then run this "

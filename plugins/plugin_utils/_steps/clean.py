@@ -24,7 +24,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewa
 def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the cluster's hosts, including retired ones."""
     retired = [host for host in plan.leavers if host in plan.groups.get(RETIRED, ())]
-    return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *retired]))}
+    return {"all_hosts": list(dict.fromkeys([*plan.groups[plan.group], *retired]))}
 
 
 def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
@@ -40,9 +40,9 @@ def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
         # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
         ours = bool(raft_info(run_module, probe=False, tolerate=True, url=addresses, token_file=path).get("members"))
     return {
-        "everybody": earlier["everybody"],
-        "firewall": firewall.removal(plan, earlier["everybody"]),
-        "needing": list(dict.fromkeys([*addresses, *(owners if noted else [])])),
+        "all_hosts": earlier["all_hosts"],
+        "firewall": firewall.removal(plan, earlier["all_hosts"]),
+        "key_user_urls": list(dict.fromkeys([*addresses, *(owners if noted else [])])),
         "shares_file": path if here else "",
         "keeps": here and not ours,
         "owners": owners,
@@ -58,7 +58,13 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     nodes = []
     if not plan.check_mode:
         nodes = raft_info(
-            run_module, probe=False, url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file=""
+            run_module,
+            probe=False,
+            url=earlier["key_user_urls"],
+            ca_cert="",
+            validate_certs=False,
+            token="",
+            token_file="",
         ).get("nodes", [])
     running = [node["url"] for node in nodes if node["initialized"]]
     if running:

@@ -22,7 +22,7 @@ def both_clusters(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> Pl
     if fault := rules.inventory_error(old, as_restore(plan, old)):
         raise RaftError(fault)
     jobs.check_home(old, run_module)
-    return {"old_plan": dict(old.described()), "old_home": old.paths.home, "everybody": [*plan.wanted, *old.wanted]}
+    return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*plan.wanted, *old.wanted]}
 
 
 def restored(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

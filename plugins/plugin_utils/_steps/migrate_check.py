@@ -66,7 +66,7 @@ class Examination:
             text.rstrip(".") for text in (*self._refusals, *audit.refusals(), conversion.refusal(report)) if text
         ]
         return {
-            "said": [
+            "summary": [
                 f"from {old.name} ({self._source}) to {new.name} ({self._target})",
                 *conversion.describe(report),
                 *self._said,

@@ -71,7 +71,7 @@ class Migration:
         if new.check_mode:
             self.changed = stage != ("returned" if self._back else "done")
             return {
-                "said": [
+                "summary": [
                     f"the migration is at the stage {stage}, and a run would {'go back' if self._back else 'continue'} "
                     "from there"
                 ]
@@ -226,7 +226,7 @@ class Migration:
                 )
                 said = describe_proof(proof)
                 self._advance("proven")
-        return {"said": said}
+        return {"summary": said}
 
     def settle(self) -> PlanResult:
         """Have the new cluster completed if the move is proven, or stopped if the run goes back."""
@@ -281,7 +281,7 @@ class Migration:
         if found.stage == "done":
             return {
                 "moved": new.wanted,
-                "said": self._next_steps(),
+                "summary": self._next_steps(),
                 "empty_cluster_id": found.report.get("empty_cluster_id", ""),
             }
         said = f"the cluster {old.name} is in service again, and {new.name} is still empty"
@@ -297,7 +297,7 @@ class Migration:
             f"The migration failed: {found.fault.rstrip('.') or 'an earlier run had begun to go back'}. So "
             f"{'. '.join(lines)}"
         )
-        return {"said": lines} if self._back else {"fault": fault}
+        return {"summary": lines} if self._back else {"fault": fault}
 
     def _rotated_passwords(self) -> list[str]:
         """Return a warning about the static roles whose password the old cluster no longer knows, or nothing."""

@@ -57,7 +57,7 @@ ANONYMOUS: dict[str, t.Any] = {
 
 def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts of the group and those in holdfast_remove."""
-    return {"everybody": _everybody(plan)}
+    return {"all_hosts": _everybody(plan)}
 
 
 def recover(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
@@ -191,7 +191,7 @@ def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
     hosts = _hosts(plan)
     leader = _find_leader(plan, run_module, hosts)
     decision = recovery.decide(hosts, leader, plan.variables.flag("holdfast_recover_despite_quorum"))
-    work = {"everybody": _everybody(plan), **_work(plan, hosts, decision), **_network(plan, hosts, decision)}
+    work = {"all_hosts": _everybody(plan), **_work(plan, hosts, decision), **_network(plan, hosts, decision)}
     if decision.stage == "finished":
         return t.cast(PlanResult, work)
     _check_survivor(plan, decision)

@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan which hosts a rekey connects to: none, unless it also gives the servers a new static seal key."""
-    return {} if plan.rotates_seal_key else {"ours": [], "others": []}
+    return {} if plan.rotates_seal_key else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
 def rekey(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
@@ -60,7 +60,7 @@ def outcome(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleRes
         )
     except RaftError as exc:  # The operator must still learn where the keys are.
         lines, fault = [], str(exc)
-    return {"said": [*said, *lines], "key_fault": fault}
+    return {"summary": [*said, *lines], "key_fault": fault}
 
 
 def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

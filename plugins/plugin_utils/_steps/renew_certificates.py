@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import 
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan which hosts to inspect: none, unless the collection issues their certificates."""
-    return {} if _issues(plan) else {"ours": [], "others": []}
+    return {} if _issues(plan) else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
 def renew(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

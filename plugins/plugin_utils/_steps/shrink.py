@@ -26,7 +26,7 @@ Members = t.Iterable[t.Mapping[str, t.Any]]
 
 def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts of the group, and the removed and retired hosts."""
-    return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
+    return {"all_hosts": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
 
 
 def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:

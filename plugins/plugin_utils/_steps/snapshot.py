@@ -66,15 +66,15 @@ def _ending(plan: Plan) -> str:
 
 
 def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return a line that describes the saved snapshot (`said`, empty in check mode), and the older snapshots to delete
-    (`surplus`).
+    """Return a line that describes the saved snapshot (`summary`, empty in check mode), and the older snapshots to
+    delete (`surplus`).
     """
     saved, said = plan.result, ""
     if "index" in saved:
         said = f"{earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
     elif "entries" in saved:
         said = f"{earlier['snapshot_file']}: {saved['entries']} entries"
-    return {"said": said, "surplus": _surplus(earlier["older"])}
+    return {"summary": said, "surplus": _surplus(earlier["older"])}
 
 
 def _surplus(retention: Retention) -> list[str]:

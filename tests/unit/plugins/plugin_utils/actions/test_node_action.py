@@ -119,7 +119,7 @@ def test_a_release_needs_no_extras_but_has_its_own_limits(package, options, mess
 
 def test_a_cut_extra_variable_stops_a_users_play(monkeypatch):
     monkeypatch.setattr(node, "cut_value_errors", lambda: ["a value was cut"])
-    new_task(_hf_me={}).check_role_variables({"state": "absent"})
+    new_task(_hf_member={}).check_role_variables({"state": "absent"})
     with pytest.raises(RaftError, match="a value was cut"):
         new_task().check_role_variables({"state": "absent"})
 
@@ -178,7 +178,7 @@ def test_rclone_must_be_available_only_if_the_job_follows(playbook, schedule, ch
     assert task.host.check_offered.called == checked
 
 
-@pytest.mark.parametrize(("variables", "warned"), [({}, True), ({"_hf_me": {}}, False)])
+@pytest.mark.parametrize(("variables", "warned"), [({}, True), ({"_hf_member": {}}, False)])
 def test_a_users_play_is_warned_of_a_pending_restart(variables, warned):
     task = new_task({"restart": True}, **variables)
     run(task)

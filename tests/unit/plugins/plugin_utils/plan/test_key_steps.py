@@ -55,7 +55,7 @@ class Home:
 
     def clean(self, **variables):
         return self.run(
-            "clean", "end", Servers(raft_info={"nodes": []}), {"needing": URLS, "keeps": False}, **variables
+            "clean", "end", Servers(raft_info={"nodes": []}), {"key_user_urls": URLS, "keeps": False}, **variables
         )
 
 
@@ -69,7 +69,7 @@ def test_clean_removes_the_retired_hosts_of_its_own_cluster(home):
     found = home.run(
         "clean", "read", hosts=hosts, groups={"holdfast_retired": ["r1", "r2"], "web": ["x1"]}, holdfast_remove="x1"
     )
-    assert found["everybody"] == ["n1", "n2", "n3", "r1"]
+    assert found["all_hosts"] == ["n1", "n2", "n3", "r1"]
 
 
 @pytest.mark.parametrize(
@@ -78,8 +78,8 @@ def test_clean_removes_the_retired_hosts_of_its_own_cluster(home):
 def test_clean_asks_every_server_that_the_keys_were_made_for(home, owners, needing):
     keys = home.add("secrets/init.json")
     home.add("secrets/init.json.lock", text=owners)
-    found = home.run("clean", "plan", earlier={"everybody": []})  # Without the CA, no server gets the token.
-    assert (found["needing"], found["keeps"], found["shares_file"]) == (needing, needing == URLS, keys)
+    found = home.run("clean", "plan", earlier={"all_hosts": []})  # Without the CA, no server gets the token.
+    assert (found["key_user_urls"], found["keeps"], found["shares_file"]) == (needing, needing == URLS, keys)
     servers = Servers(raft_info={"nodes": []})
     home.run("clean", "end", servers, found)
     assert [(options["url"], options["token"], options["token_file"]) for _module, options in servers.asked] == [
@@ -89,7 +89,7 @@ def test_clean_asks_every_server_that_the_keys_were_made_for(home, owners, needi
 
 def test_clean_without_a_key_file_has_nothing_to_keep(home):
     home.add("pki/ca.pem")
-    found = home.run("clean", "plan", earlier={"everybody": []})
+    found = home.run("clean", "plan", earlier={"all_hosts": []})
     assert (found["keeps"], found["shares_file"]) == (False, "")
 
 
@@ -97,7 +97,7 @@ def test_clean_deletes_only_the_clusters_own_files(home):
     own = [*KEYS, "secrets/init.json.pending", "secrets/init.json.lock", "env", "out-of-service"]
     home.add(*own, "shares/ada", "migration/record.json", "secrets/notes", "old-keys/a.keys.json", "snapshots/notes")
     assert sorted(home.relative(home.clean()["files"])) == sorted([*own, "shares", "migration"])
-    assert home.run("clean", "end", earlier={"needing": URLS, "keeps": False}, check_mode=True)["files"]
+    assert home.run("clean", "end", earlier={"key_user_urls": URLS, "keeps": False}, check_mode=True)["files"]
 
 
 @pytest.mark.parametrize(
@@ -184,7 +184,7 @@ def test_a_rotation_that_could_lock_servers_out_is_refused(home, proofs, there, 
 
 
 def test_a_plain_rekey_keeps_the_number_of_keys_and_connects_to_no_host(home):
-    assert home.run("rekey", "read") == {"ours": [], "others": []}
+    assert home.run("rekey", "read") == {"managed_hosts": [], "unmanaged_hosts": []}
     assert home.run("rekey", "read", holdfast_rotate_seal_key=True) == {}
     found = home.run("rekey", "plan", holdfast_secret_shares=7)
     assert (found["rotating"], found["new_cluster"]["secret_shares"], found["new_cluster"]["secret_threshold"]) == (
@@ -226,7 +226,7 @@ def test_a_rekey_fails_with_wrong_keys_and_names_everything_to_keep(home):
     result = {"former_shares_file": "/old.json", "share_files": ["/ada"]}
     found = home.run("rekey", "end", servers, {"rotating": ["n1"]}, result=result, **STATIC)
     assert "does not accept" in found["key_fault"]
-    assert ("back it up now" in found["said"][1], "/ada" in found["said"][2]) == (True, True)
+    assert ("back it up now" in found["summary"][1], "/ada" in found["summary"][2]) == (True, True)
 
 
 SEALED = {**members(), "leader": "", "sealed": URLS}

@@ -126,7 +126,7 @@ class World:
             plays = {**dict.fromkeys(("save", "restore", "unseal", "prove"), "moving"), "release": "returning"}
             found = getattr(migration, name)() if name not in plays or migration.plays()[plays[name]] else {}
             self.earlier = found if name == "plan" else {}
-            self.changed, self.said = self.changed or migration.changed, [*self.said, *found.get("said", ())]
+            self.changed, self.said = self.changed or migration.changed, [*self.said, *found.get("summary", ())]
             if found.get("refusal"):
                 raise RaftError(f"{found['refusal']}. Nothing was changed")
             if found.get("keys_due"):
@@ -661,7 +661,7 @@ def test_an_accepted_finding_reaches_the_proof_and_not_the_converter(tmp_path):
     world.assert_moved(result)
     assert FINDING in world.called("new migration_proof compared")[0]["report"]["accepted"]
     assert {tuple(options["leave_behind"]) for options in world.called("old migration_convert")} == {("pki/",)}
-    assert any(line.startswith(f"differs: {FINDING}") for line in result["said"])
+    assert any(line.startswith(f"differs: {FINDING}") for line in result["summary"])
     assert "note: holdfast_leave_behind accepts differences that were not found: db/config/gone:field" in world.said
 
 
@@ -709,7 +709,7 @@ def test_going_back_names_the_rotated_passwords(tmp_path, answer, warning):
     world = World(tmp_path)
     world.run()
     world.answers = {"old migration_target": {"rotations": OURS}, "new migration_target": answer}
-    assert [warning in line for line in world.run(holdfast_back=True)["said"][1:]] == [True] * bool(warning)
+    assert [warning in line for line in world.run(holdfast_back=True)["summary"][1:]] == [True] * bool(warning)
 
 
 def test_the_old_cluster_is_checked_again_before_it_stops(tmp_path):
@@ -749,7 +749,7 @@ def test_the_operator_must_keep_a_token(tmp_path):
         world.hosts[host]["holdfast_token_file"] = str(token)
     with pytest.raises(RaftError, match="no playbook could manage the new cluster"):
         world.run(STEPS[:1])
-    assert world.run(STEPS[:1], holdfast_token_file=str(token))["said"]
+    assert world.run(STEPS[:1], holdfast_token_file=str(token))["summary"]
 
 
 def test_check_mode_reports_and_records_nothing(tmp_path):
@@ -763,7 +763,7 @@ def test_check_mode_reports_and_records_nothing(tmp_path):
     world.answers = {}
     world.run()
     for back in (False, True):
-        assert list(world.run(STEPS[:1], check_mode=True, holdfast_back=back)) == ["said"]
+        assert list(world.run(STEPS[:1], check_mode=True, holdfast_back=back)) == ["summary"]
         assert (world.stage, world.changed) == ("done", back)
 
 
@@ -784,4 +784,4 @@ def test_the_first_step_needs_the_old_clusters_name(tmp_path):
     with pytest.raises(RaftError, match="holdfast_migrate_from=GROUP"):
         read(world.planned(holdfast_migrate_from="odl"), world.module, {})
     found = read(world.planned(holdfast_confirm="legacy", holdfast_allow_ephemeral=True), world.module, {})
-    assert (found["everybody"], found["old_plan"]["wanted"]) == ([*world.new.hosts, *world.old.hosts], world.old.hosts)
+    assert (found["all_hosts"], found["old_plan"]["wanted"]) == ([*world.new.hosts, *world.old.hosts], world.old.hosts)

@@ -124,12 +124,12 @@ def test_false_and_decimal_values_are_normalised() -> None:
 
 def test_a_host_marked_for_removal_is_still_sealed() -> None:
     """It remains a member until the shrink playbook has run."""
-    assert plan("seal", holdfast_remove="n3").described()["here"] == [
+    assert plan("seal", holdfast_remove="n3").described()["play_urls"] == [
         "https://n1:8200",
         "https://n2:8200",
         "https://n3:8200",
     ]
-    assert plan("seal", holdfast_remove="n3", limit=["n3"]).described()["here"] == ["https://n3:8200"]
+    assert plan("seal", holdfast_remove="n3", limit=["n3"]).described()["play_urls"] == ["https://n3:8200"]
 
 
 def test_a_variable_with_undefined_references_uses_the_default() -> None:

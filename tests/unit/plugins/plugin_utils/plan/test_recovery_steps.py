@@ -166,7 +166,7 @@ def test_check_mode_shows_the_survivor_and_touches_no_host():
 
 def test_a_lost_host_that_responds_is_emptied_and_not_started():
     run = Recovery(n3=data(index=90, removed=True))
-    assert run.run("read") == {"everybody": list(NAMES)}
+    assert run.run("read") == {"all_hosts": list(NAMES)}
     found = run.plan()
     assert (found["emptied"], found["starting"], found["survivor"]["absent"]) == (
         ["n2", "n3"],

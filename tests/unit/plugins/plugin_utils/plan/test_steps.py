@@ -206,7 +206,7 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
     run_module = Servers(
         raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []}
     )
-    found = clean.clean(plan("clean", **given), run_module, {"everybody": ["n1", "n2", "n3"]})
+    found = clean.clean(plan("clean", **given), run_module, {"all_hosts": ["n1", "n2", "n3"]})
     assert found["keeps"] == keeps
     left = clean.controller_files(plan("clean", **given), run_module, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
@@ -218,7 +218,7 @@ def test_keys_that_a_server_still_needs_are_kept() -> None:
         raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]}
     )
     with pytest.raises(RaftError, match="https://n3:8200: an initialised server still responds there"):
-        clean.controller_files(plan("clean"), needing, {"needing": URLS, "keeps": False, "owners": []})
+        clean.controller_files(plan("clean"), needing, {"key_user_urls": URLS, "keeps": False, "owners": []})
 
 
 def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> None:
@@ -337,7 +337,7 @@ def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled
 )
 def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
     earlier = {"snapshot_file": "/s/a", "older": {"stem": "/s/prod", "ending": "snap", "keep": 0}}
-    assert snapshot.outcome(plan("snapshot", result=result), Servers(), earlier) == {"said": said, "surplus": []}
+    assert snapshot.outcome(plan("snapshot", result=result), Servers(), earlier) == {"summary": said, "surplus": []}
 
 
 @pytest.mark.parametrize(
@@ -346,7 +346,7 @@ def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
 )
 def test_key_holders_are_told_where_their_keys_are(files: list[str], advice: str) -> None:
     earlier = {"first": URLS[0], "new_cluster": {"secret_threshold": 3}}
-    said = build.key_holder_steps(plan(result={"share_files": files}), Servers(), earlier)["said"]
+    said = build.key_holder_steps(plan(result={"share_files": files}), Servers(), earlier)["summary"]
     assert f"{URLS[0]} is sealed: 0 of 3 shares. Give each key holder {advice}" in said
 
 
@@ -355,7 +355,7 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
         raise RaftError("no CA")
 
     found = rekey.outcome(plan("rekey", result={"former_shares_file": "/old.json"}), unreachable, {"rotating": []})
-    assert "The old ones are in /old.json" in found["said"][0]
+    assert "The old ones are in /old.json" in found["summary"][0]
     assert found["key_fault"] == "no CA"
 
 
@@ -402,7 +402,7 @@ def test_status_tries_only_keys_that_need_no_prompt(
 
 def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
     run = plan("shrink", hosts={**HOSTS, "old": {"holdfast_node_id": "n3"}}, groups={"holdfast_retired": ["old"]})
-    assert shrink.all_hosts(run, Servers(), {}) == {"everybody": [*HOSTS, "old"]}
+    assert shrink.all_hosts(run, Servers(), {}) == {"all_hosts": [*HOSTS, "old"]}
     with pytest.raises(RaftError, match=r"old and n3 of the inventory are the same member\. Nothing was removed"):
         shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
 
