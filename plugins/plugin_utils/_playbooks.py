@@ -98,7 +98,7 @@ UNSEAL = Playbook[Plan](
     home=Home.OWN_OR_EMPTY,
     variables=("holdfast_partial",),
     rules=(validation.check_in_service,),
-    steps={"wait_for_leader": show.unsealed},
+    steps={"wait_for_leader": show.wait_for_leader},
     sends_secrets=False,
 )
 
@@ -114,7 +114,7 @@ SNAPSHOT = Playbook[Plan](
         "holdfast_snapshot_keep",
     ),
     policies=("snapshot",),
-    steps={"plan": snapshot.snapshot, "report_snapshot": snapshot.outcome},
+    steps={"plan": snapshot.snapshot, "report_snapshot": snapshot.report_snapshot},
     first_step="plan",
     written_paths=written_paths.of_snapshot,
     sends_secrets=False,
@@ -153,7 +153,7 @@ RESTORE = Playbook[Plan](
         validation.check_schedule,
     ),
     policies=("restore",),
-    steps={"plan": restore.restore, "plan_repair": restore.repair, "report_restore": restore.outcome},
+    steps={"plan": restore.restore, "plan_repair": restore.plan_repair, "report_restore": restore.report_restore},
     written_paths=written_paths.of_restore,
     proves_keys=True,
 )
@@ -201,7 +201,7 @@ BUILD = Playbook[Plan](
     policies=("members",),
     steps={
         "plan": build.build,
-        "instruct_key_holders": build.key_holder_steps,
+        "instruct_key_holders": build.instruct_key_holders,
         "plan_rollback": restarts.plan_rollback_unless_denied,
     },
     creates_cluster=True,
@@ -283,8 +283,8 @@ RECOVER_QUORUM = Playbook[Plan](
     steps={
         "read": recover_quorum.all_hosts,
         "plan": recover_quorum.recover,
-        "plan_joins": recover_quorum.verify,
-        "check_members": recover_quorum.confirm,
+        "plan_joins": recover_quorum.plan_joins,
+        "check_members": recover_quorum.check_members,
     },
     written_paths=written_paths.of_snapshot,
     removes_servers=True,
@@ -334,7 +334,7 @@ REKEY = Playbook[Plan](
         validation.check_schedule,
     ),
     policies=("rekey",),
-    steps={"read": rekey.hosts, "plan": rekey.rekey, "prove_keys": rekey.outcome},
+    steps={"read": rekey.hosts, "plan": rekey.rekey, "prove_keys": rekey.prove_keys},
     written_paths=written_paths.of_rekey,
     proves_keys=True,
 )
@@ -372,7 +372,7 @@ MIGRATE = Playbook[Plan](
     ),
     includes=(RESTORE,),
     rules=(validation.check_schedule,),
-    steps={"read": migrate.both_clusters, "report_restore": restore.outcome, "plan_token": migrate.restored},
+    steps={"read": migrate.both_clusters, "report_restore": restore.report_restore, "plan_token": migrate.plan_token},
     written_paths=written_paths.of_migration,
     proves_keys=True,
 )
@@ -408,7 +408,7 @@ CLEAN = Playbook[Plan](
         validation.check_clean_covers_all,
         validation.check_old_keys_directory,
     ),
-    steps={"read": clean.all_hosts, "plan": clean.clean, "list_controller_files": clean.controller_files},
+    steps={"read": clean.all_hosts, "plan": clean.clean, "list_controller_files": clean.list_controller_files},
     written_paths=written_paths.of_clean,
     sends_secrets=False,
 )
@@ -423,7 +423,7 @@ DECOMMISSION = Playbook[Plan](
         validation.check_old_keys_directory,
     ),
     policies=("snapshot",),
-    steps={"list_snapshot_keys": clean.last_snapshot_keys},
+    steps={"list_snapshot_keys": clean.list_snapshot_keys},
     written_paths=written_paths.of_decommission,
     sends_secrets=False,
 )

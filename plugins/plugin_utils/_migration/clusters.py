@@ -13,9 +13,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    NodeStatus,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables

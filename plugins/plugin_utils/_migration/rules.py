@@ -12,9 +12,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import HOLDFAST_WITH_IDENTITY
 from ansible_collections.holdfast.raft.plugins.module_utils._products import version_numbers
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    ClusterInfo,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import re
@@ -27,15 +26,16 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables
 
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
-BY_MAKE = {**dict.fromkeys(("status", "grow", "snapshot"), ""), "build": "cluster", "unseal": "cluster"}
+BY_MAKE = {"status": "status", "grow": "grow", "snapshot": "snapshot", "build": "cluster", "unseal": "cluster"}
 
 
 def playbook() -> str:
-    """Return the name of the last playbook on the command line, such as `status` for `holdfast.raft.status` or
-    `status.yml`.
-    """
-    given = [os.path.basename(str(name)) for name in context.CLIARGS.get("args") or ()]
-    return re.sub(r"\.ya?ml$", "", given[-1]).rpartition(".")[2] if given else ""
+    """Return the name of the last playbook on the command line, such as `status` for `holdfast.raft.status`."""
+    arguments = context.CLIARGS.get("args")
+    if not arguments:
+        return ""
+    file_name = os.path.basename(str(arguments[-1]))
+    return re.sub(r"\.ya?ml$", "", file_name).rpartition(".")[2]
 
 
 def is_imported_dry_run() -> bool:
@@ -49,25 +49,26 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
     `words` is the playbook's name followed by any options. `playbooks` is the directory of the playbooks, and `sources`
     are the inventories.
     """
-    name, space, more = words.partition(" ")
-    if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not more:
-        return f"make {BY_MAKE[name] or name}"
-    installed = "ansible_collections/holdfast/raft" in playbooks
-    called = (
-        f"holdfast.raft.{name}" if installed else shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
-    )
+    name, space, extra_options = words.partition(" ")
+    if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not extra_options:
+        return f"make {BY_MAKE[name]}"
+    if "ansible_collections/holdfast/raft" in playbooks:
+        playbook_argument = f"holdfast.raft.{name}"
+    else:
+        playbook_argument = shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
     sources = [min(source, os.path.relpath(source), key=len) for source in sources]
-    return f"{program('ansible-playbook')}{options(sources)} {called}{space}{more}"
+    return f"{program('ansible-playbook')}{options(sources)} {playbook_argument}{space}{extra_options}"
 
 
 def program(name: str) -> str:
-    """Return the command for one of Ansible's programs: its name if PATH leads to this installation, or else its
-    path.
-    """
-    beside, found = os.path.join(os.path.dirname(sys.executable), name), shutil.which(name)
+    """Return the name of one of Ansible's programs if PATH leads to this installation, or else its path."""
+    own_program = os.path.join(os.path.dirname(sys.executable), name)
+    program_on_path = shutil.which(name)
     if os.environ.get("MAKELEVEL"):  # The Makefile extends PATH, and the user's shell does not.
-        return shlex.quote(min(beside, os.path.join(".", os.path.relpath(beside)), key=len))
-    return name if found and os.path.realpath(found) == os.path.realpath(beside) else shlex.quote(beside)
+        return shlex.quote(min(own_program, os.path.join(".", os.path.relpath(own_program)), key=len))
+    if program_on_path and os.path.realpath(program_on_path) == os.path.realpath(own_program):
+        return name
+    return shlex.quote(own_program)
 
 
 def options(sources: t.Sequence[str] | None) -> str:
@@ -76,27 +77,27 @@ def options(sources: t.Sequence[str] | None) -> str:
     Variable files are repeated. Single variables are repeated only if they locate the cluster, because others may be
     secrets.
     """
-    found = [("-i", str(source)) for source in sources or ()]
-    for given in map(str, context.CLIARGS.get("extra_vars") or ()):
-        if given.startswith("@"):
-            found.append(("-e", "@" + absolute(given[1:])))
+    arguments = [("-i", str(source)) for source in sources or ()]
+    for extra_vars in context.CLIARGS.get("extra_vars") or ():
+        for value in _repeatable_values(str(extra_vars)):
+            arguments.append(("-e", value))
+    return "".join(f" {option} {shlex.quote(value)}" for option, value in arguments)
+
+
+def _repeatable_values(extra_vars: str) -> list[str]:
+    """Return the parts of one `-e` option that the next command needs."""
+    if extra_vars.startswith("@"):
+        return ["@" + absolute(extra_vars[1:])]
+    try:
+        variables = yaml.safe_load(extra_vars) if extra_vars.startswith(("{", "[")) else parse_kv(extra_vars)
+    except (yaml.YAMLError, AnsibleError):  # It may be encrypted.
+        return []
+    values = []
+    for name, value in (variables or {}).items():
+        if name not in LOCATION_VARIABLES or value in ("", None):
             continue
-        values: t.Any = None
-        # A value that cannot be parsed, such as a vaulted one, is left out.
-        with contextlib.suppress(yaml.YAMLError, AnsibleError):
-            values = yaml.safe_load(given) if given.startswith(("{", "[")) else parse_kv(given)
-        places = (
-            {name: value for name, value in values.items() if name in LOCATION_VARIABLES and value not in ("", None)}
-            if values
-            else {}
-        )
-        found += [
-            (
-                "-e",
-                f"{name}={value}"
-                if isinstance(value, str) and shlex.quote(value) == value
-                else json.dumps({name: value}),
-            )
-            for name, value in places.items()
-        ]
-    return "".join(f" {option} {shlex.quote(value)}" for option, value in found)
+        if isinstance(value, str) and shlex.quote(value) == value:
+            values.append(f"{name}={value}")
+        else:
+            values.append(json.dumps({name: value}))
+    return values

@@ -2,9 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The evidence for a playbook's diagnosis: the result of raft_info, combined with the inventory and the hosts'
-reports.
-"""
+"""The evidence for a playbook's diagnosis: the result of raft_info, the inventory and the hosts' reports."""
 
 from __future__ import annotations
 
@@ -40,11 +38,12 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
     """Return the evidence about the servers that `info` describes."""
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in earlier["members"].values() if member["url"] in nodes]
-    days = (
-        plan.variables.number("holdfast_certificate_days", 0)
-        if plan.variables.has("holdfast_certificate_days")
-        else None
-    )
+    days = None
+    if plan.variables.has("holdfast_certificate_days"):
+        days = plan.variables.number("holdfast_certificate_days", 0)
+    snapshot_target = ""
+    if plan.playbook.diagnoses and plan.schedule:
+        snapshot_target = plan.schedule.to
     controller = Controller(
         cluster_name=plan.name,
         issues_certificates=plan.paths.certificates.kept,
@@ -52,7 +51,7 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
         has_keys=os.path.isfile(plan.paths.keys.shares_file),
         in_database=plan.in_database,
         has_schedule=plan.schedule_state == "present",
-        snapshot_target=plan.schedule.to if plan.playbook.diagnoses and plan.schedule else "",
+        snapshot_target=snapshot_target,
         certificate_days=days,
         missing_files=missing_files(earlier["api"]),
         wrong_keys=earlier.get("wrong_keys", ()),
@@ -65,7 +64,8 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
 
 
 def _expected(plan: Plan, member: MemberEntry) -> Expected:
-    host, service = member["host"], plan.service_of(member["host"])
+    host = member["host"]
+    service = plan.service_of(member["host"])
     issued = f"{plan.paths.certificates.directory}/{host}.pem"
     certificate = "" if service else certificates(absolute(plan.hostvars[host].get("holdfast_tls_cert")) or issued)
     report = _report(plan, host)

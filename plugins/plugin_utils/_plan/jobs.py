@@ -12,9 +12,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    NodeStatus,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home
@@ -33,20 +31,21 @@ class Mark(t.NamedTuple):
 
 def persists(path: str) -> bool:
     """Return whether a path is a file, or a directory with content, that outlasts the job."""
-    return bool(os.listdir(path) if os.path.isdir(path) else os.path.exists(path)) and not _ephemeral.fault(path)
+    has_content = bool(os.listdir(path)) if os.path.isdir(path) else os.path.exists(path)
+    return has_content and not _ephemeral.fault(path)
 
 
 def lost_key_error(*paths: str) -> str:
-    """Return an error message if keys of an existing cluster would be written to one of these paths, and end with the
-    job.
-    """
-    lost = next((path for path in paths if path and _ephemeral.fault(path)), "")
-    return lost and (
-        f"{lost} would be written inside an execution environment, which is thrown away after the job, and the cluster "
-        "needs the keys in it. Use a mounted path: set holdfast_home, or the variable for this path. If the path is "
-        "persistent anyway, list it in holdfast_persistent_paths. holdfast_allow_ephemeral covers only the keys of a "
-        "new cluster"
-    )
+    """Return an error message if one of these paths for an existing cluster's keys ends with the job."""
+    for path in paths:
+        if path and _ephemeral.fault(path):
+            return (
+                f"{path} would be written inside an execution environment, which is thrown away after the job, and the "
+                "cluster needs the keys in it. Use a mounted path: set holdfast_home, or the variable for this path. "
+                "If the path is persistent anyway, list it in holdfast_persistent_paths. holdfast_allow_ephemeral "
+                "covers only the keys of a new cluster"
+            )
+    return ""
 
 
 def check_home(plan: Plan, run_module: RunModule) -> None:
@@ -87,21 +86,19 @@ def mark_new_home(plan: Plan, run_module: RunModule, planned: PlanResult) -> Non
 
 def mark_home(plan: Plan, run_module: RunModule) -> None:
     """Record in a job's home that it belongs to this cluster."""
-    if (
-        _has_mounted_home(plan)
-        and not plan.check_mode
-        and plan.playbook.home is not Home.ANY
-        and os.access(plan.paths.home, os.W_OK)
-    ):
-        mark = Mark(plan.name, _identity(_nodes(plan.api()["url"], run_module)), plan.api()["url"])
+    if not _has_mounted_home(plan) or plan.check_mode or plan.playbook.home is Home.ANY:
+        return
+    if os.access(plan.paths.home, os.W_OK):
+        urls = plan.api()["url"]
+        mark = Mark(plan.name, _cluster_id(_nodes(urls, run_module)), urls)
         _files.write(plan.paths.mark, json.dumps(mark._asdict()).encode(), 0o600)
 
 
 def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
-    """Raise RaftError if the inventory's lookups have `created` files that end with the job, unless a throw-away
-    cluster is built.
-    """
-    lost = sorted(filter(_ephemeral.fault, created)) if plan.playbook.sends_secrets else []
+    """Raise RaftError if lookups have `created` files that end with the job, except for a new throw-away cluster."""
+    if not plan.playbook.sends_secrets:
+        return
+    lost = sorted(filter(_ephemeral.fault, created))
     if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or cluster_exists(plan, run_module)):
         raise RaftError(
             f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is "
@@ -114,10 +111,16 @@ def check_planned_keys(plan: Plan, planned: PlanResult) -> None:
     """Raise RaftError if the plan gives an existing cluster a seal key or a CA that ends with the job."""
     if not (planned.get("initialized") or _has_data(plan)):
         return
-    pki, ca_key = planned.get("pki") or {}, f"{plan.paths.certificates.directory}/ca.key"
-    new_ca = planned.get("certificates_due") and pki and (pki.get("ca_rotation") or not os.path.isfile(ca_key))
-    if fault := lost_key_error(plan.seal_key if planned.get("seal_key_due") else "", ca_key if new_ca else ""):
-        raise RaftError(f"{fault}. Nothing was changed")
+    new_keys = []
+    if planned.get("seal_key_due"):
+        new_keys.append(plan.seal_key)
+    pki = planned.get("pki")
+    if pki and planned.get("certificates_due"):
+        ca_key = f"{plan.paths.certificates.directory}/ca.key"
+        if pki.get("ca_rotation") or not os.path.isfile(ca_key):
+            new_keys.append(ca_key)
+    if error := lost_key_error(*new_keys):
+        raise RaftError(f"{error}. Nothing was changed")
 
 
 def _has_mounted_home(plan: Plan) -> bool:
@@ -159,7 +162,7 @@ def _nodes(urls: list[str], run_module: RunModule) -> list[NodeStatus]:
     return list(raft_info(run_module, url=urls, probe=False, timeout=5, **anonymous)["nodes"])
 
 
-def _identity(nodes: list[NodeStatus]) -> str:
+def _cluster_id(nodes: list[NodeStatus]) -> str:
     return next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
 
 
@@ -174,10 +177,15 @@ def _is_another_cluster(mark: Mark, plan: Plan, run_module: RunModule) -> bool:
     """
     if set(mark.servers) & set(plan.api()["url"]):
         return False
-    ours, theirs = (_nodes(urls, run_module) for urls in (plan.api()["url"], mark.servers))
-    if _identity(ours) and (marked := mark.cluster_id or _identity(theirs)):
-        return _identity(ours) != marked
-    return mark.name != plan.name or (_is_initialized(theirs) and not _is_initialized(ours))
+    inventory_nodes = _nodes(plan.api()["url"], run_module)
+    marked_nodes = _nodes(mark.servers, run_module)
+    inventory_id = _cluster_id(inventory_nodes)
+    marked_id = mark.cluster_id or _cluster_id(marked_nodes)
+    if inventory_id and marked_id:
+        return inventory_id != marked_id
+    if mark.name != plan.name:
+        return True
+    return _is_initialized(marked_nodes) and not _is_initialized(inventory_nodes)
 
 
 def _mark_of_keys(plan: Plan) -> Mark | None:
@@ -189,8 +197,8 @@ def _mark_of_keys(plan: Plan) -> Mark | None:
 def _read_mark(path: str) -> Mark | None:
     try:
         with open(path, encoding="utf-8-sig") as stream:
-            found = json.load(stream)
-        return Mark(found["name"], found["cluster_id"], list(map(str, found["servers"])))
+            fields = json.load(stream)
+        return Mark(fields["name"], fields["cluster_id"], list(map(str, fields["servers"])))
     except FileNotFoundError:
         return None
     except (ValueError, TypeError, KeyError):

@@ -24,25 +24,36 @@ class StoredKeys:
 
 def backups(stored: StoredKeys, seal_type: str) -> list[str]:
     """Return a line for each thing to back up, with what is lost without it."""
-    automatic = seal_type not in ("", "shamir")
-    opens = "no server can be unsealed and no snapshot can be opened"
-    recovers = "no new root token can be made, and no rekey or seal migration is possible"
-    former = stored.unused_seal_key or (stored.seal_key if seal_type not in ("", "static") else "")
-    lines = [
-        (stored.shares and not automatic, f"{stored.shares}: unseal keys and root token. Without the keys, {opens}"),
-        (stored.shares and automatic, f"{stored.shares}: recovery keys and root token. Without the keys, {recovers}"),
-        (stored.seal_key and not former, f"{stored.seal_key}: seal key. Without it, {opens}"),
-        (former, f"{former}: a former seal key. Without it, the snapshots that it has sealed cannot be restored"),
-        (
-            stored.previous_seal_key and seal_type == "static",
+    auto_unseals = seal_type not in ("", "shamir")
+    loss = "no server can be unsealed and no snapshot can be opened"
+    recovery_loss = "no new root token can be made, and no rekey or seal migration is possible"
+    former_key = stored.unused_seal_key
+    if not former_key and seal_type not in ("", "static"):
+        former_key = stored.seal_key
+
+    lines = []
+    if stored.shares and auto_unseals:
+        lines.append(f"{stored.shares}: recovery keys and root token. Without the keys, {recovery_loss}")
+    elif stored.shares:
+        lines.append(f"{stored.shares}: unseal keys and root token. Without the keys, {loss}")
+    if former_key:
+        lines.append(
+            f"{former_key}: a former seal key. Without it, the snapshots that it has sealed cannot be restored"
+        )
+    elif stored.seal_key:
+        lines.append(f"{stored.seal_key}: seal key. Without it, {loss}")
+    if stored.previous_seal_key and seal_type == "static":
+        lines.append(
             f"{stored.previous_seal_key}: the seal key before it. Without it, the servers may stay sealed. To retire "
-            "it, run the playbook rekey with holdfast_rotate_seal_key=true",
-        ),
-        (automatic and (former or not stored.seal_key), f"the key of the seal {seal_type}. Without it, {opens}"),
-        (stored.ca_key, f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA"),
-        (stored.old_keys, f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored"),
-    ]
-    return [f"back up {line}" for wanted, line in lines if wanted]
+            "it, run the playbook rekey with holdfast_rotate_seal_key=true"
+        )
+    if auto_unseals and (former_key or not stored.seal_key):
+        lines.append(f"the key of the seal {seal_type}. Without it, {loss}")
+    if stored.ca_key:
+        lines.append(f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA")
+    if stored.old_keys:
+        lines.append(f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored")
+    return [f"back up {line}" for line in lines]
 
 
 def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str]:
@@ -57,36 +68,39 @@ def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str
 
 def wrong_keys(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> list[str]:
     """Return the stored keys that the cluster has rejected. Keys that were handed out to key holders do not count."""
-    return [
-        f"the {name} in {place}"
-        for name, place, proof in _tried(stored, proofs)
-        if proof["status"] == "wrong" and not (held_by_others and name != "seal key")
-    ]
+    descriptions = []
+    for name, place, proof in _key_proofs(stored, proofs):
+        is_handed_out = held_by_others and name != "seal key"
+        if proof["status"] == "wrong" and not is_handed_out:
+            descriptions.append(f"the {name} in {place}")
+    return descriptions
 
 
-def _tried(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple[str, str, t.Mapping[str, str]]]:
+def _key_proofs(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple[str, str, t.Mapping[str, str]]]:
     """Return the name, the place and the proof of each kind of key in the result of raft_keys_info."""
-    tried = [("unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys", stored.shares, proofs["shares"])]
+    name = "unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys"
+    key_proofs = [(name, stored.shares, proofs["shares"])]
     if stored.seal_key and proofs["seal_type"] == "static":
-        tried.append(("seal key", stored.seal_key, proofs["seal_key"]))
-    return tried
+        key_proofs.append(("seal key", stored.seal_key, proofs["seal_key"]))
+    return key_proofs
 
 
 def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[str]:
     """Return each kind of stored key that could not be tried, with the reason."""
-    return [
-        f"the {name}: {proof['reason']}"
-        for name, place, proof in _tried(stored, proofs)
-        if place and proof["status"] == "unproven"
-    ]
+    descriptions = []
+    for name, place, proof in _key_proofs(stored, proofs):
+        if place and proof["status"] == "unproven":
+            descriptions.append(f"the {name}: {proof['reason']}")
+    return descriptions
 
 
 def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
     """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any."""
     if proofs.get("failed"):
         return [f"WARNING: the stored keys are not proven: {proofs['msg']}"], ""
-    lines, wrong = [], wrong_keys(stored, proofs, held_by_others)
-    for name, place, proof in _tried(stored, proofs):
+    lines = []
+    wrong = wrong_keys(stored, proofs, held_by_others)
+    for name, place, proof in _key_proofs(stored, proofs):
         if proof["status"] == "proven":
             lines.append(f"{name}: proven against the cluster")
         elif proof["status"] == "unproven":

@@ -131,13 +131,14 @@ class Plan:
         An inventory may hold several clusters. A host without a cluster name is included, and its own configuration
         decides later.
         """
-        given = list(dict.fromkeys([*self.groups.get(RETIRED, ()), *self.removed]))
-        named = {
-            host: str(self.hostvars[host].get("holdfast_cluster_name") or self.name)
-            for host in given
-            if host in self.groups["all"]
-        }
-        return [host for host, name in named.items() if name == self.name]
+        leavers = []
+        for host in dict.fromkeys([*self.groups.get(RETIRED, ()), *self.removed]):
+            if host not in self.groups["all"]:
+                continue
+            cluster_name = self.hostvars[host].get("holdfast_cluster_name") or self.name
+            if str(cluster_name) == self.name:
+                leavers.append(host)
+        return leavers
 
     @functools.cached_property
     def pgp_keys(self) -> list[str]:
@@ -155,7 +156,9 @@ class Plan:
         seal = self.variables.value("holdfast_seal")
         if not isinstance(seal, dict) or "static" not in seal:  # The role reports a malformed value.
             return ""
-        return "" if isinstance(seal["static"], dict) and seal["static"].get("current_key") else self.paths.seal_key
+        if isinstance(seal["static"], dict) and seal["static"].get("current_key"):
+            return ""
+        return self.paths.seal_key
 
     @functools.cached_property
     def previous_seal_key(self) -> str:
@@ -211,10 +214,9 @@ class Plan:
 
     @functools.cached_property
     def schedule_state(self) -> str:
-        """Return the state that holdfast_snapshot_schedule asks of the snapshot jobs: `present`, `ended`, or empty if
-        it is not set.
+        """Return the wanted state of the snapshot jobs: `present`, `ended`, or an empty string to leave them alone.
 
-        An inventory that merely lacks the variable must not stop the backups.
+        An inventory that merely lacks holdfast_snapshot_schedule must not stop the backups.
         """
         if self.variables.is_false("holdfast_snapshot_schedule"):
             return "ended"
@@ -223,33 +225,32 @@ class Plan:
     @functools.cached_property
     def schedule(self) -> Schedule | None:
         """Return the snapshot schedule, or None if there is none. Raise RaftError if it is invalid."""
+        if self.schedule_state != "present":
+            return None
         try:
-            return (
-                Schedule.parse(self.variables.value("holdfast_snapshot_schedule"))
-                if self.schedule_state == "present"
-                else None
-            )
+            return Schedule.parse(self.variables.value("holdfast_snapshot_schedule"))
         except RaftError as exc:
             raise RaftError(f"Nothing was changed, because holdfast_snapshot_schedule is invalid: {exc}") from None
 
     def api(self, kept: bool = False) -> Options:
-        """Return the value for holdfast_api: the servers' URLs, the CA, and where to read the unseal keys and the
-        token.
+        """Return the value for holdfast_api: the servers' URLs, the CA, and the sources of the keys and the token.
 
         It holds no secret. If `kept` is true, use the root token that is stored with the unseal keys.
         """
         keys = self.paths.keys.together() if kept else self.paths.keys
-        places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
+        options = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
         if name := self.variables.text("holdfast_tls_server_name"):
-            places["tls_server_name"] = name
+            options["tls_server_name"] = name
         return {
             "url": [member.url for member in self.members.values()],
             "ca_cert": self.paths.certificates.trusted,
-            **places,
+            **options,
         }
 
     def described(self) -> PlanResult:
         """Return the plan as plain data for the playbooks."""
+        play_servers = self.servers(host for host in self.play_hosts if host in self.groups[self.group])
+        schedule_state = self.schedule_state if self.has_systemd else ""
         return {
             "made": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
             "playbook": self.playbook.name,
@@ -267,37 +268,37 @@ class Plan:
             "wanted": self.wanted,
             "managed_hosts": [] if self.service else self.wanted,
             "unmanaged_hosts": self.wanted if self.service else [],  # unmanaged servers
-            "play_urls": [
-                member.url
-                for member in self.servers(host for host in self.play_hosts if host in self.groups[self.group]).values()
-            ],
+            "play_urls": [member.url for member in play_servers.values()],
             **self.named({}),
             "api": self.api(),
             "leave_sealed": self.leave_sealed,
             "in_database": self.in_database,
             "has_systemd": self.has_systemd,
-            "scheduled": self.wanted if self.has_systemd and self.schedule_state == "present" else [],
-            "schedule": self.schedule_state if self.has_systemd else "",
+            "scheduled": self.wanted if schedule_state == "present" else [],
+            "schedule": schedule_state,
         }
 
-    def named(self, called: t.Mapping[str, str]) -> PlanResult:
-        """Return three mappings for the plan: inventory host to server, node ID to API URL, and node ID to inventory
-        host.
+    def named(self, node_ids: t.Mapping[str, str]) -> PlanResult:
+        """Return the plan's mappings from host to server, from node ID to API URL, and from node ID to host.
 
-        `called` maps a host to its actual node ID in the cluster, if that differs from the inventory.
+        `node_ids` maps a host to its actual node ID in the cluster, if that differs from the inventory.
         """
-        members = {host: self._entry(member, called.get(host, member.node_id)) for host, member in self.members.items()}
-        return {
-            "members": members,
-            "url_of": {member["node_id"]: member["url"] for member in members.values()},
-            "host_of": {member["node_id"]: host for host, member in members.items()},
-        }
+        entries: PlanResult = {"members": {}, "url_of": {}, "host_of": {}}
+        for host, member in self.members.items():
+            node_id = node_ids.get(host, member.node_id)
+            entries["members"][host] = self._entry(member, node_id)
+            entries["url_of"][node_id] = member.url
+            entries["host_of"][node_id] = host
+        return entries
 
     def _entry(self, member: Member, node_id: str) -> MemberEntry:
         values = self.hostvars[member.host]
-        configuration = Registered(values).inspection.get("configuration")
-        config_dir = values.get("holdfast_node_config_dir") or "/etc/holdfast"
-        directory = f"{config_dir}/{values.get('holdfast_node_instance') or 'default'}"
+        if configuration := self.registered(member.host).inspection.get("configuration"):
+            directory = os.path.dirname(configuration)
+        else:
+            config_dir = values.get("holdfast_node_config_dir") or "/etc/holdfast"
+            instance = values.get("holdfast_node_instance") or "default"
+            directory = f"{config_dir}/{instance}"
         return {
             "host": member.host,
             "node_id": node_id,
@@ -305,6 +306,6 @@ class Plan:
             "cluster_addr": member.cluster_addr,
             "non_voter": member.non_voter,
             "names": list(member.names),
-            "turn_file": f"{os.path.dirname(configuration) if configuration else directory}/turn",
+            "turn_file": f"{directory}/turn",
             "become": flag(values.get("holdfast_node_become"), True),
         }

@@ -58,11 +58,9 @@ class Host:
     @property
     def membership(self) -> dict[str, bool]:
         """Return whether each member votes, by node ID, as it will be when the server is unsealed."""
-        return (
-            {self.node_id: True}
-            if self.unfinished and self.peers_pending
-            else {peer.node_id: peer.voter for peer in self.members}
-        )
+        if self.unfinished and self.peers_pending:
+            return {self.node_id: True}
+        return {peer.node_id: peer.voter for peer in self.members}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -87,21 +85,26 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
     `leader` is the host that leads, its address if it is not in the inventory, or "".
     """
     wanted = [host for host in hosts if not host.lost]
-    earlier = max((host for host in wanted if host.unfinished), key=lambda host: host.position, default=None)
-    returned = _returned(hosts, earlier)
-    if leader and (done := _finished(wanted)):
-        return Decision("finished", done, (), _absent(hosts, done))
-    if leader and not (earlier and any(host.name == leader for host in wanted if host not in returned)):
-        raise Refused(_leader_advice(leader, earlier))
+    unfinished = [host for host in wanted if host.unfinished]
+    earlier_survivor = max(unfinished, key=lambda host: host.position, default=None)
+    returned = _returned(hosts, earlier_survivor)
+    if leader:
+        if finished_survivor := _finished(wanted):
+            return Decision("finished", finished_survivor, (), _absent(hosts, finished_survivor))
+        current_hosts = [host.name for host in wanted if host not in returned]
+        leads_recovered_cluster = earlier_survivor is not None and leader in current_hosts
+        if not leads_recovered_cluster:
+            raise Refused(_leader_advice(leader, earlier_survivor))
     _check_readable(wanted)
-    holders = [host for host in hosts if host.members and host not in returned]
-    survivor = _best(holders)
-    available = _available_voters(hosts, holders, survivor)
-    has_quorum = 2 * len(available) > sum(survivor.membership.values())
-    if earlier and (leader or (has_quorum and not despite_quorum)):
+    hosts_with_data = [host for host in hosts if host.members and host not in returned]
+    survivor = _best(hosts_with_data)
+    available = _available_voters(hosts, hosts_with_data, survivor)
+    voter_count = sum(survivor.membership.values())
+    can_elect = len(available) > voter_count / 2 and not despite_quorum
+    if earlier_survivor and (leader or can_elect):
         _check_empty_servers([host for host in wanted if host in returned or not host.members])
-        return Decision("continue", earlier, returned, _absent(hosts, earlier))
-    if has_quorum and not despite_quorum:
+        return Decision("continue", earlier_survivor, returned, _absent(hosts, earlier_survivor))
+    if can_elect:
         raise Refused(
             "The cluster needs no recovery, because a quorum of its voters has data or is running: "
             f"{', '.join(available)}. Start and unseal them; the playbook status shows how. If they cannot elect a "
@@ -111,44 +114,39 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
     _check_empty_servers([host for host in wanted if host != survivor])
     _check_old_data(wanted, survivor)
     _check_space(wanted, survivor)
-    return Decision(
-        "recover",
-        survivor,
-        tuple(host for host in hosts if host.reached and host != survivor),
-        _absent(hosts, survivor),
-    )
+    emptied = tuple(host for host in hosts if host.reached and host != survivor)
+    return Decision("recover", survivor, emptied, _absent(hosts, survivor))
 
 
-def _returned(hosts: t.Sequence[Host], earlier: Host | None) -> tuple[Host, ...]:
+def _returned(hosts: t.Sequence[Host], earlier_survivor: Host | None) -> tuple[Host, ...]:
     """Return the old members that have come back since an interrupted run.
 
     Their logs lack the writes since then, whatever their term.
     """
-    if earlier is None or earlier.recovery is None:
+    if earlier_survivor is None or earlier_survivor.recovery is None:
         return ()
-    outdated = set(earlier.recovery["absent"]) - set(earlier.membership)
+    outdated = set(earlier_survivor.recovery["absent"]) - set(earlier_survivor.membership)
     return tuple(host for host in hosts if host.members and host.node_id in outdated)
 
 
 def _finished(wanted: t.Sequence[Host]) -> Host | None:
-    """Return the survivor of a finished recovery, if the cluster has exactly the wanted members and all of them have
-    data.
-    """
+    """Return the survivor of a finished recovery, if exactly the wanted servers are members and all have data."""
     servers = [host for host in wanted if host.installed]
-    if not all(host.members for host in servers) or any(host.unfinished for host in servers):
+    if any(host.unfinished or not host.members for host in servers):
         return None
-    return next(
-        (host for host in servers if host.recovery and set(host.membership) == {other.node_id for other in servers}),
-        None,
-    )
+    node_ids = {host.node_id for host in servers}
+    for host in servers:
+        if host.recovery and set(host.membership) == node_ids:
+            return host
+    return None
 
 
-def _leader_advice(leader: str, earlier: Host | None) -> str:
-    if earlier:
+def _leader_advice(leader: str, earlier_survivor: Host | None) -> str:
+    if earlier_survivor:
         return (
-            f"{leader} leads the old cluster, although an interrupted run has already recovered {earlier.name}. To "
-            "finish that recovery, stop the old members and run again. The writes that they have accepted since then "
-            "will be lost"
+            f"{leader} leads the old cluster, although an interrupted run has already recovered "
+            f"{earlier_survivor.name}. To finish that recovery, stop the old members and run again. The writes that "
+            "they have accepted since then will be lost"
         )
     return (
         f"The cluster needs no recovery, because {leader} is its leader. Run the playbook status to find other faults, "
@@ -178,33 +176,31 @@ def _check_readable(wanted: t.Sequence[Host]) -> None:
             )
 
 
-def _best(holders: t.Sequence[Host]) -> Host:
+def _best(hosts_with_data: t.Sequence[Host]) -> Host:
     """Return the host with the most up-to-date log.
 
     Among equal logs, prefer a host that stays, then a voter, then the first one.
     """
-    if not holders:
+    if not hosts_with_data:
         raise Refused(
             "No host that can be reached has Raft data. If a data directory has a folder before-recovery-TIME, move "
             "its content back and run again. Otherwise restore a snapshot; see Rebuild a lost cluster in "
             "docs/backup-and-restore.md"
         )
-    if len({host.cluster_id for host in holders}) > 1:
-        found = ", ".join(f"{host.name} of {host.cluster_id or 'OpenBao or Vault'}" for host in holders)
-        raise Refused(f"The hosts have data of different clusters: {found}. Correct the inventory")
-    best = max(holders, key=lambda host: (host.position, not host.lost, not host.non_voter, not host.removed))
+    if len({host.cluster_id for host in hosts_with_data}) > 1:
+        clusters = ", ".join(f"{host.name} of {host.cluster_id or 'OpenBao or Vault'}" for host in hosts_with_data)
+        raise Refused(f"The hosts have data of different clusters: {clusters}. Correct the inventory")
+    best = max(hosts_with_data, key=lambda host: (host.position, not host.lost, not host.non_voter, not host.removed))
     if best.lost:
         raise Refused(f"{best.name} can be reached and has the newest writes. Take it out of holdfast_remove")
     return best
 
 
-def _available_voters(hosts: t.Sequence[Host], holders: t.Sequence[Host], survivor: Host) -> list[str]:
-    """Return the voters that could take part in an election: those with data, and those that run on hosts out of this
-    run's reach.
-    """
+def _available_voters(hosts: t.Sequence[Host], hosts_with_data: t.Sequence[Host], survivor: Host) -> list[str]:
+    """Return the voters that could elect a leader: those with data, and those that run on unreachable hosts."""
     running = set(survivor.listening) - {host.node_id for host in hosts if host.reached}
-    able = running | {host.node_id for host in holders if not host.removed}
-    return sorted(node_id for node_id, votes in survivor.membership.items() if votes and node_id in able)
+    available = running | {host.node_id for host in hosts_with_data if not host.removed}
+    return sorted(node_id for node_id, votes in survivor.membership.items() if votes and node_id in available)
 
 
 def _check_identity(wanted: t.Sequence[Host], survivor: Host) -> None:
@@ -222,7 +218,8 @@ def _check_identity(wanted: t.Sequence[Host], survivor: Host) -> None:
             f"{', '.join(survivor.membership)}. {advice}"
         )
     for host in wanted:
-        if twins := [other.name for other in wanted if other.node_id == host.node_id and other != host]:
+        twins = [other.name for other in wanted if other.node_id == host.node_id and other != host]
+        if twins:
             raise Refused(f"{host.name} seems to have the same node ID as {', '.join(twins)}: {host.node_id}. {advice}")
 
 
@@ -252,29 +249,31 @@ def _check_old_data(wanted: t.Sequence[Host], survivor: Host) -> None:
 def _check_space(wanted: t.Sequence[Host], survivor: Host) -> None:
     """Refuse unless each host has room for the survivor's data next to its old data."""
     for host in wanted:
-        if host.installed and host.free < survivor.size and not (host == survivor and host.copied):
+        has_copy = host == survivor and host.copied
+        if host.installed and host.free < survivor.size and not has_copy:
+            missing_mib = (survivor.size - host.free) // 2**20 + 1
             raise Refused(
-                f"{host.name} needs {(survivor.size - host.free) // 2**20 + 1} MiB more free space in its data "
-                "directory, because its old data is kept there. Free that space, and run again"
+                f"{host.name} needs {missing_mib} MiB more free space in its data directory, because its old data is "
+                "kept there. Free that space, and run again"
             )
 
 
 def _absent(hosts: t.Sequence[Host], survivor: Host) -> tuple[str, ...]:
     """Return the node IDs of all old members, in any log, whose hosts this run does not reach."""
-    known = [peer.node_id for host in hosts for peer in host.members]
+    old_members = [peer.node_id for host in hosts for peer in host.members]
     record = survivor.recovery
     if record and not record["finished"]:
-        known += record["absent"]
+        old_members += record["absent"]
     elif record:
-        known += [host.node_id for host in hosts if host.node_id in record["absent"]]
-    return tuple(sorted(set(known) - {host.node_id for host in hosts if host.reached}))
+        old_members += [host.node_id for host in hosts if host.node_id in record["absent"]]
+    return tuple(sorted(set(old_members) - {host.node_id for host in hosts if host.reached}))
 
 
 def table(hosts: t.Sequence[Host], decision: Decision) -> list[str]:
     """Format each host's log and what happens to it as a table with aligned columns."""
     rows = [["host", "node_id", "last_term", "last_index", "action"]]
     for host in hosts:
-        position = map(str, host.position) if host.members else "--"
+        position = map(str, host.position) if host.members else ("-", "-")
         rows.append([host.name, host.node_id, *position, _action(host, decision)])
     return aligned(rows)
 
@@ -284,5 +283,12 @@ def _action(host: Host, decision: Decision) -> str:
         return "becomes the only voter" if decision.stage == "recover" else "was recovered by an earlier run"
     if not host.reached:
         return "cannot be reached, and is removed"
-    data = "data is moved aside, " if host in decision.emptied and (host.members or host.damage) else ""
-    return data + ("is removed" if host.lost else "joins" if host.installed else "has no server, and is left out")
+    if host.lost:
+        action = "is removed"
+    elif host.installed:
+        action = "joins"
+    else:
+        action = "has no server, and is left out"
+    if host in decision.emptied and (host.members or host.damage):
+        return f"data is moved aside, {action}"
+    return action

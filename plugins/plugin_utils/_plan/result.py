@@ -28,9 +28,7 @@ class MemberEntry(t.TypedDict):
 
 
 class RestartLock(t.TypedDict):
-    """The settings with which this run takes the lock, on the leader's host, that lets only one run restart servers at
-    a time.
-    """
+    """The settings for the lock on the leader's host, which lets only one run at a time restart a server."""
 
     holder: str  # an ID of the run
     description: str  # the run as other operators see it, such as `job 7 of AWX`
@@ -242,11 +240,5 @@ class PlanResult(t.TypedDict, total=False):
 
 def kept(earlier: PlanResult) -> PlanResult:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
-    return t.cast(
-        PlanResult,
-        {
-            name: value
-            for name, value in earlier.items()
-            if name in PlanResult.__annotations__ and name not in ("made", "warnings")
-        },
-    )
+    names = set(PlanResult.__annotations__) - {"made", "warnings"}
+    return t.cast(PlanResult, {name: value for name, value in earlier.items() if name in names})

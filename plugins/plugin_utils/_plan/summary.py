@@ -65,16 +65,20 @@ def is_built(info: ClusterInfo, run: Run) -> bool:
     """
     if info["initialized"] or run.service or (run.has_keys and not run.newborn):
         return True
-    silent = [node for node in info["nodes"] if not node["reachable"] and "refused" not in node["error"]]
-    known = silent or run.token_apart or set(run.needed) - set(run.missing)
-    return not (not info["not_answering"] or (run.check_mode and run.newborn) or not known)
+    if not info["not_answering"] or (run.check_mode and run.newborn):
+        return False
+    if run.token_apart or set(run.needed) - set(run.missing):
+        return True
+    return any(not node["reachable"] and "refused" not in node["error"] for node in info["nodes"])
 
 
 def upgraded(info: ClusterInfo, run: Run) -> str:
     """Return the versions before and after the run, such as `0.1.0 -> 0.2.0`, or an empty string if they are equal."""
     old = set(run.before)
     new = {node["version"] for node in info["nodes"] if node["reachable"]}
-    return f"{', '.join(sorted(old))} -> {', '.join(sorted(new))}" if old and new and old != new else ""
+    if not old or not new or old == new:
+        return ""
+    return f"{', '.join(sorted(old))} -> {', '.join(sorted(new))}"
 
 
 def table(evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
@@ -110,23 +114,21 @@ def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[
     if not is_built(info, run):
         return [f"cluster {run.name}: not built yet"]
     tolerance = failure_tolerance(evidence, findings)
-    found = [
-        f"cluster {run.name}{'' if problems(findings) else ' is healthy'}, failure tolerance: "
-        f"{tolerance if tolerance >= 0 else 'unknown'}",
-        *table(evidence, findings),
-    ]
+    health = "" if problems(findings) else " is healthy"
+    tolerance_text = str(tolerance) if tolerance >= 0 else "unknown"
+    summary = [f"cluster {run.name}{health}, failure tolerance: {tolerance_text}", *table(evidence, findings)]
     if versions := upgraded(info, run):
-        found.append(f"version: {versions}")
-    if run.ui:
-        found += [f"web UI: {server.node.url}/ui/" for server in evidence.servers if server.node.reachable][:1]
+        summary.append(f"version: {versions}")
+    reachable_urls = [server.node.url for server in evidence.servers if server.node.reachable]
+    if run.ui and reachable_urls:
+        summary.append(f"web UI: {reachable_urls[0]}/ui/")
     for finding in findings:
-        found += [
-            f"{'problem' if finding.severity == 'problem' else 'WARNING'}: {finding.cause}",
-            f"  remedy: {finding.remedy}",
-        ]
+        label = "problem" if finding.severity == "problem" else "WARNING"
+        summary += [f"{label}: {finding.cause}", f"  remedy: {finding.remedy}"]
     if run.waiting:
-        found.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
-    return [*found, *(f"not checked: {text}" for text in run.not_checked), *run.keys]
+        summary.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
+    summary += [f"not checked: {text}" for text in run.not_checked]
+    return [*summary, *run.keys]
 
 
 def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:
@@ -134,7 +136,10 @@ def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell
     if not is_built(info, run):
         return [shell.playbook("build")]
     if problems(findings):
-        return shell.lines(problems(findings)) or ([shell.playbook("status")] if run.playbook != "status" else [])
+        remedies = shell.lines(problems(findings))
+        if not remedies and run.playbook != "status":
+            return [shell.playbook("status")]
+        return remedies
     steps = shell.lines(findings)
     if run.waiting:
         steps.append(shell.playbook("rolling_restart"))
@@ -143,11 +148,15 @@ def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell
             f"{shell.playbook('upgrade -e holdfast_finish_upgrade=true')}   # once you will not need a rollback"
         )
     if run.environment:
-        clients = (
-            "every client of Vault and OpenBao"
-            if run.program == "holdfast"
-            else f"`{run.program} status`, like any other client,"
-        )
-        then = f" && {run.client} status" if run.client else f"   # then {clients} finds the cluster"
-        steps.append(f". {shlex.quote(run.environment)}{then}")
+        steps.append(_client_command(run))
     return steps
+
+
+def _client_command(run: Run) -> str:
+    """Return the command that points a shell's clients to the cluster."""
+    command = f". {shlex.quote(run.environment)}"
+    if run.client:
+        return f"{command} && {run.client} status"
+    if run.program == "holdfast":
+        return f"{command}   # then every client of Vault and OpenBao finds the cluster"
+    return f"{command}   # then `{run.program} status`, like any other client, finds the cluster"

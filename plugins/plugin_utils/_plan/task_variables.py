@@ -56,9 +56,7 @@ class TaskVariables:
             check_templates(self.templar, host, variables, names)
 
     def unseen_settings(self, plan: Plan) -> str:
-        """Describe the settings beside the user's playbooks that this playbook does not get, or return an empty
-        string.
-        """
+        """Describe the settings beside the user's playbooks that this playbook does not get, if there are any."""
         unseen = self._unseen(plan, read_invocation(self.loader).directories)
         return unseen.message(self._inventory_dir) if unseen.has_settings else ""
 

@@ -51,12 +51,12 @@ def check_local_cluster(plan: Plan) -> str:
 
 def check_unique_settings(plan: Plan) -> str:
     """Refuse an inventory in which two servers share a node ID, address, port or directory."""
-    found = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
-    if not found:
+    shared_settings = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
+    if not shared_settings:
         return ""
     return (
-        f"Two servers of the inventory share the same setting: {'; '.join(found)}. Nothing was changed; give each its "
-        "own."
+        f"Two servers of the inventory share the same setting: {'; '.join(shared_settings)}. Nothing was changed; give "
+        "each its own."
     )
 
 
@@ -111,13 +111,11 @@ def check_ca_to_rotate(plan: Plan) -> str:
 
 def check_hook_files(plan: Plan) -> str:
     """Refuse a holdfast_before_host or holdfast_after_host file that does not exist."""
-    given = [plan.variables.path(f"holdfast_{name}_host") for name in ("before", "after")]
-    lacking = [path for path in given if path and not os.path.isfile(path)]
-    return (
-        f"There is no file {' and no file '.join(lacking)} on this controller. Nothing was restarted."
-        if lacking
-        else ""
-    )
+    paths = [plan.variables.path(f"holdfast_{name}_host") for name in ("before", "after")]
+    missing = [path for path in paths if path and not os.path.isfile(path)]
+    if not missing:
+        return ""
+    return f"There is no file {' and no file '.join(missing)} on this controller. Nothing was restarted."
 
 
 def check_removed_hosts(plan: Plan) -> str:
@@ -163,14 +161,12 @@ def check_seal_key_storage(plan: Plan) -> str:
     """
     if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    fault = _ephemeral.fault(plan.seal_key)
-    return f"{fault}. Nothing was changed" if fault else ""
+    error = _ephemeral.fault(plan.seal_key)
+    return f"{error}. Nothing was changed" if error else ""
 
 
 def check_seal_key_rotation(plan: Plan) -> str:
-    """Refuse holdfast_rotate_seal_key unless the playbook build generated the static seal key, and every server can get
-    the new one.
-    """
+    """Refuse holdfast_rotate_seal_key unless build generated the seal key, and every server can get the new one."""
     if not plan.rotates_seal_key:
         return ""
     static = plan.variables.value("holdfast_seal")["static"] if plan.seal_key else None
@@ -196,8 +192,8 @@ def check_seal_key_rotation(plan: Plan) -> str:
         plan.previous_seal_key
     ):
         reason = f"could not store the new key: {error}"
-    elif fault := _ephemeral.fault(plan.seal_key):
-        reason = f"would lose the new key: {fault}"
+    elif storage_error := _ephemeral.fault(plan.seal_key):
+        reason = f"would lose the new key: {storage_error}"
     else:
         return check_managed_servers(plan) or check_unique_settings(plan)
     return f"holdfast_rotate_seal_key {reason}. Nothing was changed"
@@ -213,18 +209,20 @@ def check_snapshot_file(plan: Plan) -> str:
     path = snapshot_given(plan) or absolute(plan.variables.text("holdfast_result_snapshot"))
     if path and os.path.isfile(path):
         return ""
-    found = sorted(glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*"))
-    cause = f"There is no file {path} on this controller; nothing was restored. " if path else ""
-    newest = f". The newest here is {found[-1]}" if found else ""
-    stored = (
-        ". For a scheduled snapshot, use -e holdfast_restore_from=latest" if plan.schedule_state == "present" else ""
-    )
-    return f"{cause}Name the file of a snapshot: -e holdfast_snapshot_file=FILE{newest}{stored}"
+    message = "Name the file of a snapshot: -e holdfast_snapshot_file=FILE"
+    if path:
+        message = f"There is no file {path} on this controller; nothing was restored. {message}"
+    if snapshots := glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*"):
+        message += f". The newest here is {max(snapshots)}"
+    if plan.schedule_state == "present":
+        message += ". For a scheduled snapshot, use -e holdfast_restore_from=latest"
+    return message
 
 
 def check_stored_snapshot(plan: Plan) -> str:
     """Refuse a holdfast_restore_from that cannot mean a snapshot at the schedule's target."""
-    wanted, keys = plan.variables.text("holdfast_restore_from"), plan.variables.path("holdfast_restore_shares_file")
+    wanted = plan.variables.text("holdfast_restore_from")
+    keys = plan.variables.path("holdfast_restore_shares_file")
     if snapshot_given(plan):
         return (
             "holdfast_restore_from and holdfast_snapshot_file both name a snapshot; nothing was restored. Set only one "
@@ -241,36 +239,34 @@ def check_stored_snapshot(plan: Plan) -> str:
             f"{plan.name}-1a2b3c4d-20260101T020000Z.snap, and not {wanted}. Nothing was restored. For a file on the "
             "controller, use holdfast_snapshot_file"
         )
-    return (
-        f"There is no file {keys} on this controller; nothing was restored" if keys and not os.path.exists(keys) else ""
-    )
+    if keys and not os.path.exists(keys):
+        return f"There is no file {keys} on this controller; nothing was restored"
+    return ""
 
 
 def check_restore_confirmation(plan: Plan) -> str:
     """Refuse a restore if holdfast_confirm names another cluster. The confirmation itself is optional."""
     confirmed = plan.variables.text("holdfast_confirm")
-    return (
-        f"This is the cluster {plan.name}, not {confirmed}; nothing was restored."
-        if confirmed not in ("", plan.name)
-        else ""
-    )
+    if confirmed in ("", plan.name):
+        return ""
+    return f"This is the cluster {plan.name}, not {confirmed}; nothing was restored."
 
 
 def check_key_storage(plan: Plan) -> str:
     """Refuse to store the snapshot's keys on ephemeral storage. After the restore they are the only valid keys."""
-    replaces = plan.variables.text("holdfast_restore_shares_file")
-    fault = jobs.lost_key_error(plan.paths.keys.shares_file, plan.paths.old_keys) if replaces else ""
-    return f"{fault}. Nothing was restored" if fault else ""
+    if not plan.variables.text("holdfast_restore_shares_file"):
+        return ""
+    error = jobs.lost_key_error(plan.paths.keys.shares_file, plan.paths.old_keys)
+    return f"{error}. Nothing was restored" if error else ""
 
 
 def check_new_key_storage(plan: Plan) -> str:
-    """Refuse to replace the cluster's keys if the new ones would end with the job, or the old ones, which open earlier
-    snapshots.
-    """
-    fault = jobs.lost_key_error(
-        plan.paths.keys.shares_file, plan.paths.old_keys, plan.paths.shares if plan.pgp_keys else ""
-    )
-    return f"{fault}. Nothing was changed" if fault else ""
+    """Refuse a rekey if the new keys would end with the job, or the old ones, which open earlier snapshots."""
+    key_paths = [plan.paths.keys.shares_file, plan.paths.old_keys]
+    if plan.pgp_keys:
+        key_paths.append(plan.paths.shares)
+    error = jobs.lost_key_error(*key_paths)
+    return f"{error}. Nothing was changed" if error else ""
 
 
 def check_key_encryption(plan: Plan) -> str:
@@ -297,25 +293,23 @@ def check_token_password(plan: Plan) -> str:
 
 
 def check_old_keys_directory(plan: Plan) -> str:
-    """Refuse to keep the keys of old snapshots inside holdfast_state_dir, which is deleted with the cluster, or inside
-    a job.
-    """
-    places = plan.paths
-    if any(map(jobs.persists, (places.keys.shares_file, places.seal_key))) and (
-        fault := jobs.lost_key_error(places.old_keys)
-    ):
-        return f"{fault}. Nothing was changed"
-    if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
+    """Refuse to keep the keys of old snapshots in a job, or in holdfast_state_dir, which goes with the cluster."""
+    paths = plan.paths
+    if jobs.persists(paths.keys.shares_file) or jobs.persists(paths.seal_key):
+        if error := jobs.lost_key_error(paths.old_keys):
+            return f"{error}. Nothing was changed"
+    if not paths.state or not f"{paths.old_keys}/".startswith(f"{paths.state}/"):
         return ""
     return (
-        f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in "
+        f"{paths.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in "
         "holdfast_old_keys_dir"
     )
 
 
 def check_drill(plan: Plan) -> str:
     """Refuse a drill on a host outside the play, or of a snapshot that is named wrongly or twice."""
-    host, wanted = plan.variables.text("holdfast_drill_host"), plan.variables.text("holdfast_drill_from")
+    host = plan.variables.text("holdfast_drill_host")
+    wanted = plan.variables.text("holdfast_drill_from")
     hosts = [name for name in plan.play_hosts if name in plan.wanted]
     if host and host not in hosts:
         return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
@@ -326,7 +320,9 @@ def check_drill(plan: Plan) -> str:
             "This playbook does not use holdfast_restore_from, and would try another snapshot. To try that one, set "
             "holdfast_drill_from"
         )
-    return "Set only one of holdfast_drill_from and holdfast_snapshot_file" if wanted and snapshot_given(plan) else ""
+    if wanted and snapshot_given(plan):
+        return "Set only one of holdfast_drill_from and holdfast_snapshot_file"
+    return ""
 
 
 def check_items(plan: Plan) -> str:
@@ -374,19 +370,22 @@ def check_decommission_confirmation(plan: Plan) -> str:
 
 
 def check_snapshot_directory(plan: Plan) -> str:
-    """Refuse to remove a cluster whose snapshots are inside holdfast_state_dir, because they would be deleted with
-    it.
-    """
-    places, given = plan.paths, snapshot_given(plan)
-    found = {places.snapshots} if os.path.exists(places.snapshots) else set()
+    """Refuse to remove a cluster whose snapshots would be deleted with holdfast_state_dir."""
+    paths = plan.paths
+    if not paths.state:
+        return ""
+    directories = set()
+    if os.path.exists(paths.snapshots):
+        directories.add(paths.snapshots)
     if plan.variables.flag("holdfast_backup", True):
-        found.add(os.path.dirname(given) if given else places.snapshots)
-    lost = sorted(path for path in found if places.state and f"{path}/".startswith(f"{places.state}/"))
+        snapshot_file = snapshot_given(plan)
+        directories.add(os.path.dirname(snapshot_file) if snapshot_file else paths.snapshots)
+    lost = [f"{path}/" for path in sorted(directories) if f"{path}/".startswith(f"{paths.state}/")]
     if not lost:
         return ""
     return (
-        f"The snapshots in {' and '.join(f'{path}/' for path in lost)} would go with holdfast_state_dir, which is "
-        "removed as a whole; nothing was changed. Move them, and name another place with holdfast_snapshot_dir"
+        f"The snapshots in {' and '.join(lost)} would go with holdfast_state_dir, which is removed as a whole; nothing "
+        "was changed. Move them, and name another place with holdfast_snapshot_dir"
     )
 
 
@@ -429,8 +428,8 @@ def check_snapshot_storage(plan: Plan) -> str:
     """Refuse a run whose final snapshot would be lost with the job's container."""
     if plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    fault = _ephemeral.fault(snapshot_given(plan) or plan.paths.snapshots)
-    return f"{fault}. Nothing was changed" if fault else ""
+    error = _ephemeral.fault(snapshot_given(plan) or plan.paths.snapshots)
+    return f"{error}. Nothing was changed" if error else ""
 
 
 def check_config(plan: Plan) -> str:
@@ -464,9 +463,7 @@ def check_new_mounts(plan: Plan) -> str:
 
 
 def check_config_is_set(plan: Plan) -> str:
-    """Refuse to run the playbook configure without a configuration, which would report success for a misplaced
-    variable.
-    """
+    """Refuse configure without a configuration. It would report success for a misplaced variable."""
     if plan.variables.has_list("holdfast_config"):
         return ""
     return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
@@ -500,9 +497,7 @@ def check_timer_can_run(plan: Plan) -> str:
 
 
 def check_schedule_is_set(plan: Plan) -> str:
-    """Refuse to run the playbook snapshot_schedule without a schedule, which would report success for a misplaced
-    variable.
-    """
+    """Refuse snapshot_schedule without a schedule. It would report success for a misplaced variable."""
     if plan.schedule_state:
         return ""
     return (

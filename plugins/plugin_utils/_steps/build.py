@@ -14,9 +14,7 @@ import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    Preflight,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import Preflight
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
@@ -37,44 +35,46 @@ PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
     pki = pki_options(plan) if plan.paths.certificates.kept else {}
-    restart = plan.variables.flag("holdfast_restart", True)
-    more = {
-        "restart": restart,
-        "pki": pki or None,
-        "ca_key": _ca_key(plan),
-        "audit": bool(plan.variables.value("holdfast_audit")),
-    }
-    hosts = [
-        {**host, "new_defaults": bool(plan.registered(host["host"]).inspection.get("new_defaults"))}
-        for host in _survey(plan)
-    ]
-    found = raft_preflight(run_module, **_options(plan), hosts=hosts, **more, **_closed_ports(plan, hosts))
-    seal_key_due = _seal_key_due(plan, found)
+    hosts = _preflight_hosts(plan)
+    for entry in hosts:
+        entry["new_defaults"] = bool(plan.registered(entry["host"]).inspection.get("new_defaults"))
+    preflight = raft_preflight(
+        run_module,
+        hosts=hosts,
+        restart=plan.variables.flag("holdfast_restart", True),
+        pki=pki or None,
+        ca_key=_ca_key(plan),
+        audit=bool(plan.variables.value("holdfast_audit")),
+        **_options(plan),
+        **_closed_ports(plan, hosts),
+    )
+    seal_key_due = _seal_key_due(plan, preflight)
     # These restart immediately, because the new configuration may have the seal key that they lack.
-    stuck = [] if plan.leave_sealed else found["stuck"]
-    installing = [
-        host for host in plan.wanted if found["certificates_due"] or seal_key_due or not _is_up_to_date(plan, host)
-    ]
-    restarting = [host for host in found["restarting"] if host not in stuck]
-    fresh = [*found["fresh"], *stuck]
+    stuck = [] if plan.leave_sealed else preflight["stuck"]
+    if preflight["certificates_due"] or seal_key_due:
+        installing = list(plan.wanted)
+    else:
+        installing = [host for host in plan.wanted if not _is_up_to_date(plan, host)]
+    restarting = [host for host in preflight["restarting"] if host not in stuck]
+    fresh = [*preflight["fresh"], *stuck]
     stopped = [host for host in plan.play_hosts if not plan.registered(host).inspection.get("running")]
     return {
-        **_restart_entries(plan, found),
-        **version_change.plan_safeguards(plan, run_module, found, [*stopped, *fresh], restarting),
+        **_restart_entries(plan, preflight),
+        **version_change.plan_safeguards(plan, run_module, preflight, [*stopped, *fresh], restarting),
         **restarts.hand_over(plan, restarting),
         "fresh": fresh,
         "restarting": restarting,
-        **_membership(plan, found),
-        **_network(plan, found),
+        **_membership(plan, preflight),
+        **_network(plan, preflight),
         "installing": installing,
         # Otherwise the summary would show the servers as they were before the run.
-        "settled": found["settled"] and not installing,
+        "settled": preflight["settled"] and not installing,
         "pki": pki,
-        "certificates_due": found["certificates_due"],
+        "certificates_due": preflight["certificates_due"],
         "seal_key_due": seal_key_due,
-        "audited": _needs_audit_api(plan, found["initialized"]),
-        "serves": _will_serve(plan, found),
-        "configures": _configures(plan, found),
+        "audited": _needs_audit_api(plan, preflight["initialized"]),
+        "serves": _will_serve(plan, preflight),
+        "configures": _configures(plan, preflight),
     }
 
 
@@ -90,76 +90,86 @@ def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
 
 def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
     """Return the raft_preflight options for hosts whose firewall may keep the controller out."""
-    here = [host["host"] for host in hosts if host["present"]]
-    new = len(here) == len(hosts) and not any(host["state"] for host in hosts)
-    return {"opening": firewall.managed(plan, here, new), "port_advice": firewall.api_advice(plan, here)}
+    play_hosts = [host["host"] for host in hosts if host["present"]]
+    is_new_cluster = len(play_hosts) == len(hosts) and not any(host["state"] for host in hosts)
+    return {
+        "opening": firewall.managed(plan, play_hosts, is_new_cluster),
+        "port_advice": firewall.api_advice(plan, play_hosts),
+    }
 
 
-def _network(plan: Plan, found: Preflight) -> PlanResult:
+def _network(plan: Plan, preflight: Preflight) -> PlanResult:
     """Return the plan entries for the firewall rules and the port check."""
-    here = [host for host in plan.wanted if host in plan.play_hosts]
-    opening = firewall.managed(plan, here, new=not found["initialized"])
-    checks = ports.checks(plan, here, found["joining"] if found["initialized"] else here[1:])
-    members = [member["node_id"] for member in found.get("info", {}).get("members", ())]
+    play_hosts = [host for host in plan.wanted if host in plan.play_hosts]
+    opening = firewall.managed(plan, play_hosts, new=not preflight["initialized"])
+    joining = preflight["joining"] if preflight["initialized"] else play_hosts[1:]
+    checks = ports.checks(plan, play_hosts, joining)
+    members = []
+    if "info" in preflight:
+        members = [member["node_id"] for member in preflight["info"].get("members", ())]
     return {
         "firewall": firewall.rules(plan, opening, members),
         "port_checks": checks,
-        "connecting": [host for host in here if host in opening or host in checks],
+        "connecting": [host for host in play_hosts if host in opening or host in checks],
         # A server that this run leaves out or does not restart may still use its old address.
-        "pruning": opening if here == plan.wanted and not found["waiting"] else [],
-        "warnings": [*found.get("warnings", ()), *firewall.warnings(plan, here, opening)],
+        "pruning": opening if play_hosts == plan.wanted and not preflight["waiting"] else [],
+        "warnings": [*preflight.get("warnings", ()), *firewall.warnings(plan, play_hosts, opening)],
     }
 
 
 def _is_up_to_date(plan: Plan, host: str) -> bool:
     """Return whether the inspection found the host's server running, with nothing to change."""
-    seen = plan.registered(host).inspection
-    return bool(seen.get("running")) and not (seen.get("planned") or seen.get("restart"))
+    inspection = plan.registered(host).inspection
+    return bool(inspection.get("running")) and not (inspection.get("planned") or inspection.get("restart"))
 
 
-def _will_serve(plan: Plan, found: Preflight) -> bool:
+def _will_serve(plan: Plan, preflight: Preflight) -> bool:
     """Return whether the cluster serves requests at the end of the run.
 
     Check mode and key holders can leave it sealed.
     """
-    unseals = not (plan.leave_sealed or plan.check_mode)
-    return unseals or (found["initialized"] and 2 * len(found["unsealing"]) < len(plan.members) - len(found["joining"]))
+    if not plan.leave_sealed and not plan.check_mode:
+        return True
+    member_count = len(plan.members) - len(preflight["joining"])
+    sealed_count = len(preflight["unsealing"])
+    return preflight["initialized"] and sealed_count < member_count / 2
 
 
-def _configures(plan: Plan, found: Preflight) -> bool:
+def _configures(plan: Plan, preflight: Preflight) -> bool:
     """Return whether the run applies holdfast_config. Raise RaftError if it has no token for that, or would be refused.
 
     The playbooks that share the plays of build never configure, so their tokens need no permission for it.
     """
     if not plan.applies_config or not plan.has_config:
         return False
-    if not found["initialized"] and (error := check_new_mounts(plan)):
+    if not preflight["initialized"] and (error := check_new_mounts(plan)):
         raise RaftError(error)
-    if found["initialized"] and not found["token"]:
+    if preflight["initialized"] and not preflight["token"]:
         raise RaftError(
             "holdfast_config needs a token that may read the membership and write the declared paths, and this "
             "controller has none. Nothing was changed; set holdfast_token_file"
         )
-    return _will_serve(plan, found)
+    return _will_serve(plan, preflight)
 
 
 def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
-    """Return whether audit devices must be enabled through the API, because some servers cannot declare them in their
-    configuration.
-    """
-    kinds = {server.partition(" ")[0] for server in _servers(plan)}
-    asked = bool(plan.variables.value("holdfast_audit")) and not all(KINDS[kind].declares_audit for kind in kinds)
-    return asked and (initialized or not (plan.leave_sealed or plan.check_mode))
+    """Return whether audit devices must be enabled through the API, because the servers cannot declare them."""
+    if not plan.variables.value("holdfast_audit"):
+        return False
+    products = [KINDS[server.partition(" ")[0]] for server in _servers(plan)]
+    if all(product.declares_audit for product in products):
+        return False
+    return initialized or not (plan.leave_sealed or plan.check_mode)
 
 
-def _seal_key_due(plan: Plan, found: Preflight) -> bool:
+def _seal_key_due(plan: Plan, preflight: Preflight) -> bool:
     """Return whether the playbook has to generate the static seal key, because its file is not on the controller.
 
     Raise RaftError if the servers may already use a static seal key.
     """
     if not plan.seal_key or os.path.isfile(plan.seal_key):
         return False
-    if found["automatic"] and found["seal_type"] in ("", "static"):
+    if preflight["automatic"] and preflight["seal_type"] in ("", "static"):
         raise RaftError(
             f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing "
             "was changed. Copy it from the controller that built the cluster, or copy current_key from a server's "
@@ -170,36 +180,38 @@ def _seal_key_due(plan: Plan, found: Preflight) -> bool:
 
 def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
-    service, reboots = plan.service, plan.reboots
-    for host in plan.play_hosts if service else ():
-        if fault := unit_error(plan.registered(host).unit, plan.service_of(host), reboots):
-            raise RaftError(f"{host}: {fault}. Nothing was changed")
-    hosts = [{**host, "restart": True} for host in _survey(plan)]
+    service = plan.service
+    reboots = plan.reboots
+    if service:
+        for host in plan.play_hosts:
+            if error := unit_error(plan.registered(host).unit, plan.service_of(host), reboots):
+                raise RaftError(f"{host}: {error}. Nothing was changed")
+    hosts = [{**host, "restart": True} for host in _preflight_hosts(plan)]
     installs = not (service or reboots)
     audit = installs and bool(plan.variables.value("holdfast_audit"))
-    found = raft_preflight(run_module, **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
-    away = found["unsealing"] if service and not plan.leave_sealed else []
-    if away:
-        units = ", ".join(dict.fromkeys(map(plan.service_of, away)))
+    preflight = raft_preflight(run_module, **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
+    sealed_hosts = preflight["unsealing"]
+    if sealed_hosts and service and not plan.leave_sealed:
+        units = ", ".join(dict.fromkeys(map(plan.service_of, sealed_hosts)))
         raise RaftError(
-            f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the server "
-            "first."
+            f"{', '.join(sealed_hosts)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the "
+            "server first."
         )
-    if found["failing_seal"] and not plan.variables.flag("holdfast_force"):
+    if preflight["failing_seal"] and not plan.variables.flag("holdfast_force"):
         raise RaftError(
-            f"{', '.join(found['failing_seal'])}: the seal does not work, so a restart would leave the server sealed. "
-            "Nothing was restarted; its log says why. If the restart brings the repair, such as a new token, set "
-            "holdfast_force=true."
+            f"{', '.join(preflight['failing_seal'])}: the seal does not work, so a restart would leave the server "
+            "sealed. Nothing was restarted; its log says why. If the restart brings the repair, such as a new token, "
+            "set holdfast_force=true."
         )
     if installs:
-        _seal_key_due(plan, found)
-    if found["joining"]:
-        way = "let them join" if service else "use the playbook build"
-        raise RaftError(f"{', '.join(found['joining'])}: not members yet. Nothing was restarted; {way} first.")
-    updating = found["restarting"] if installs else []
+        _seal_key_due(plan, preflight)
+    if preflight["joining"]:
+        remedy = "let them join" if service else "use the playbook build"
+        raise RaftError(f"{', '.join(preflight['joining'])}: not members yet. Nothing was restarted; {remedy} first.")
+    updating = preflight["restarting"] if installs else []
     return {
-        **_restart_entries(plan, found),
-        **version_change.plan_safeguards(plan, run_module, found, [], updating),
+        **_restart_entries(plan, preflight),
+        **version_change.plan_safeguards(plan, run_module, preflight, [], updating),
         **restarts.hand_over(plan, updating),
         "restart_tasks": "restart_service" if service else "restart",
     }
@@ -214,9 +226,7 @@ def check_product(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> Mo
 
 
 def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
-    """Raise RaftError unless this controller can start, unseal and join `hosts` after quorum loss.
-
-    Return the plan for the certificates.
+    """Plan the certificates after quorum loss. Raise RaftError unless this controller can bring `hosts` back.
 
     `keyless` is true if the run needs no unseal keys.
     """
@@ -229,13 +239,11 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
         "ca_key": _ca_key(plan),
     }
     options.update(_closed_ports(plan, hosts))
-    return {
-        "pki": pki,
-        "certificates_due": raft_preflight(run_module, **options, hosts=hosts, recovery=True)["certificates_due"],
-    }
+    preflight = raft_preflight(run_module, **options, hosts=hosts, recovery=True)
+    return {"pki": pki, "certificates_due": preflight["certificates_due"]}
 
 
-def _survey(plan: Plan) -> list[Options]:
+def _preflight_hosts(plan: Plan) -> list[Options]:
     return [
         preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()
     ]
@@ -243,10 +251,15 @@ def _survey(plan: Plan) -> list[Options]:
 
 def _options(plan: Plan) -> Options:
     """Return the raft_preflight options that builds and rolling restarts share."""
-    variables, paths, audit = plan.variables, plan.paths, plan.variables.value("holdfast_audit")
+    variables = plan.variables
+    paths = plan.paths
+    audit = plan.variables.value("holdfast_audit")
+    audit_devices = None
+    if audit and _servers(plan) and not plan.reboots:
+        audit_devices = json.dumps(audit, default=str)
     return {
         "servers": _servers(plan),
-        "audit_devices": json.dumps(audit, default=str) if audit and _servers(plan) and not plan.reboots else None,
+        "audit_devices": audit_devices,
         "ca_cert": paths.certificates.ca,
         "ca_common_name": ca_name(plan),
         "new_ca": variables.flag("holdfast_pki_new_ca"),
@@ -262,8 +275,8 @@ def _options(plan: Plan) -> Options:
 
 def _servers(plan: Plan) -> list[str]:
     """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
-    seen = [plan.registered(host).inspection.get("server") for host in plan.play_hosts]
-    return sorted(set(filter(None, seen)))
+    servers = [plan.registered(host).inspection.get("server") for host in plan.play_hosts]
+    return sorted(set(filter(None, servers)))
 
 
 def new_cluster(plan: Plan) -> Options:
@@ -289,45 +302,47 @@ def _ca_key(plan: Plan) -> str:
 def pki_options(plan: Plan) -> Options:
     """Return the options for the holdfast_pki module."""
     variables = plan.variables
-    wanted = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}
-    wanted["clients"] = variables.value("holdfast_pki_client_names")
-    found = {
+    options: Options = {
         "path": plan.paths.certificates.directory,
-        **{name: value for name, value in wanted.items() if value is not None},
         "servers": [vars(member) for host, member in plan.members.items() if host in plan.play_hosts],
         "allow_ephemeral": variables.flag("holdfast_allow_ephemeral"),
     }
-    if not plan.rotation:
-        return found
-    if plan.rotation != "certificates":
-        return {**found, "ca_rotation": plan.rotation.removeprefix("ca_")}
-    return {**found, "new_keys": True, "older_than": rotated_after(plan)}
+    settings = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}
+    settings["clients"] = variables.value("holdfast_pki_client_names")
+    for name, value in settings.items():
+        if value is not None:
+            options[name] = value
+    if plan.rotation == "certificates":
+        options["new_keys"] = True
+        options["older_than"] = rotated_after(plan)
+    elif plan.rotation:
+        options["ca_rotation"] = plan.rotation.removeprefix("ca_")
+    return options
 
 
 def rotated_after(plan: Plan) -> int:
-    """Return the age in days from which the playbook rotate_certificates replaces a certificate: 1, or 0 with
-    holdfast_force.
+    """Return the age in days from which rotate_certificates replaces a certificate.
 
     With one day, a second run right after the first changes nothing.
     """
     return 0 if plan.variables.flag("holdfast_force") else 1
 
 
-def _restart_entries(plan: Plan, found: Preflight) -> PlanResult:
+def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
     """Return the plan entries that are needed to restart servers and to show the summary.
 
     Servers that this collection did not install are matched to members by address, whatever their node IDs are.
     """
     seconds = REBOOT_LOCK_S if plan.reboots else RESTART_LOCK_S
     entries: PlanResult = {
-        "initialized": found["initialized"],
-        "settled": found["settled"],
-        "versions": found["versions"],
-        "restarting": found["restarting"],
-        "waiting": found["waiting"],
-        "fresh": found["fresh"],
-        **plan.named(found["called"]),
-        "api": plan.api(kept=not found["initialized"]),
+        "initialized": preflight["initialized"],
+        "settled": preflight["settled"],
+        "versions": preflight["versions"],
+        "restarting": preflight["restarting"],
+        "waiting": preflight["waiting"],
+        "fresh": preflight["fresh"],
+        **plan.named(preflight["called"]),
+        "api": plan.api(kept=not preflight["initialized"]),
         "turn": {
             "holder": holder(plan.paths.home),
             "description": _describe_run(plan),
@@ -336,10 +351,10 @@ def _restart_entries(plan: Plan, found: Preflight) -> PlanResult:
             "timeout": max(plan.variables.number("holdfast_wait_timeout", 120), seconds + 10),
         },
     }
-    if "info" in found:
-        entries["info"] = found["info"]
-    if "warnings" in found:
-        entries["warnings"] = found["warnings"]
+    if "info" in preflight:
+        entries["info"] = preflight["info"]
+    if "warnings" in preflight:
+        entries["warnings"] = preflight["warnings"]
     return entries
 
 
@@ -350,46 +365,62 @@ def _describe_run(plan: Plan) -> str:
     return f"a playbook of {plan.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
 
 
-def _membership(plan: Plan, found: Preflight) -> PlanResult:
+def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
     """Return the plan entries for initializing, unsealing and joining servers.
 
     If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any
     server needed them.
     """
-    here = {host: member for host, member in plan.members.items() if host in plan.play_hosts}
-    asked, api = found["asked"], plan.api()
-    works = bool(asked) and not found["settled"] and (found["shares"] or plan.leave_sealed or not found["initialized"])
-    first = next((member.url for member in here.values() if member.url in asked), "") if works else ""
-    reads = found["token"] or not found["initialized"]
-    # In check mode, a server that is not running yet cannot be contacted.
-    predicted = [host for host in here if plan.check_mode and not plan.registered(host).inspection.get("running")]
-    # The key holders unseal these later.
-    left = {*found["unsealing"], *found["joining"]} if plan.leave_sealed else set()
-    joining = [
-        host
-        for host, member in here.items()
-        if reads
-        and member.url in asked
-        and host not in predicted
-        and (host in found["joining"] or not plan.leave_sealed)
-    ]
+    play_members = {host: member for host, member in plan.members.items() if host in plan.play_hosts}
+    responding_urls = preflight["asked"]
+    is_new_cluster = not preflight["initialized"]
+    has_keys = preflight["shares"] or plan.leave_sealed or is_new_cluster
+    has_token = preflight["token"] or is_new_cluster
+
+    unsettled = []
+    first_url = ""
+    if responding_urls and has_keys and not preflight["settled"]:
+        unsettled = list(play_members)
+        first_url = next((member.url for member in play_members.values() if member.url in responding_urls), "")
+
+    predicted = []
+    unseal_ignores = ["uninitialized"]
+    if plan.check_mode:  # A server that is not running yet cannot be contacted.
+        predicted = [host for host in play_members if not plan.registered(host).inspection.get("running")]
+        unseal_ignores.append("unreachable")
+
+    joining = []
+    voters = []
+    if has_token:
+        for host, member in play_members.items():
+            is_new_member = host in preflight["joining"]
+            responds = member.url in responding_urls and host not in predicted
+            if responds and (is_new_member or not plan.leave_sealed):
+                joining.append(host)
+            waits_for_key_holders = plan.leave_sealed and (is_new_member or host in preflight["unsealing"])
+            if not member.non_voter and not waits_for_key_holders:
+                voters.append(member.node_id)
+
     return {
-        "unsettled": list(here) if works else [],
+        "unsettled": unsettled,
         "predicted": predicted,
-        "asked": asked,
-        "first": first,
+        "asked": responding_urls,
+        "first": first_url,
         "joining": joining,
-        "joins_at_once": _joins_at_once(plan, api),
-        "voters": [
-            member.node_id for host, member in here.items() if reads and host not in left and not member.non_voter
-        ],
+        "joins_at_once": _joins_at_once(plan, plan.api()),
+        "voters": voters,
         "new_cluster": new_cluster(plan),
-        "join_keys": {
-            "shares_file": "" if plan.leave_sealed else api["shares_file"],
-            "shares_command": [] if plan.leave_sealed else api["shares_command"],
-        },
-        "unseal_ignores": ["uninitialized", "unreachable"] if plan.check_mode else ["uninitialized"],
+        "join_keys": join_keys(plan, keyless=plan.leave_sealed),
+        "unseal_ignores": unseal_ignores,
     }
+
+
+def join_keys(plan: Plan, keyless: bool) -> Options:
+    """Return raft_join's options for the unseal keys. With `keyless`, it unseals no server."""
+    if keyless:
+        return {"shares_file": "", "shares_command": []}
+    api = plan.api()
+    return {"shares_file": api["shares_file"], "shares_command": api["shares_command"]}
 
 
 def _joins_at_once(plan: Plan, api: Options) -> bool:
@@ -401,14 +432,13 @@ def _joins_at_once(plan: Plan, api: Options) -> bool:
     return _servers(plan) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
 
 
-def key_holder_steps(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def instruct_key_holders(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Tell the operator how the key holders unseal a cluster that raft_bootstrap has just initialized."""
     files = ", ".join(plan.result.get("share_files") or ())
-    hand_out = (
-        f"Give each key holder their encrypted share: {files}."
-        if files
-        else f"Give each key holder one of the unseal keys in {plan.paths.keys.place}, and delete them there."
-    )
+    if files:
+        hand_out = f"Give each key holder their encrypted share: {files}."
+    else:
+        hand_out = f"Give each key holder one of the unseal keys in {plan.paths.keys.place}, and delete them there."
     return {
         "summary": (
             f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "

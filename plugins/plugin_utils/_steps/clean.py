@@ -28,28 +28,29 @@ def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanR
 
 
 def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
-    """Plan a cluster's removal: find out whether the key file on the controller belongs to it, while its servers still
-    respond.
-    """
+    """Find out whether the key file on the controller belongs to the cluster, while its servers still respond."""
     path = plan.paths.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
     owners = plan.paths.keys.owners
-    here, noted = bool(path) and os.path.isfile(path), bool(set(owners) & set(addresses))
-    ours = noted
-    if here and not noted and plan.paths.certificates.known:
+    has_key_file = bool(path) and os.path.isfile(path)
+    is_recorded_owner = bool(set(owners) & set(addresses))
+    owns_keys = is_recorded_owner
+    if has_key_file and not is_recorded_owner and plan.paths.certificates.known:
         # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
-        ours = bool(raft_info(run_module, probe=False, tolerate=True, url=addresses, token_file=path).get("members"))
+        info = raft_info(run_module, probe=False, tolerate=True, url=addresses, token_file=path)
+        owns_keys = bool(info.get("members"))
+    key_user_urls = [*addresses, *owners] if is_recorded_owner else addresses
     return {
         "all_hosts": earlier["all_hosts"],
         "firewall": firewall.removal(plan, earlier["all_hosts"]),
-        "key_user_urls": list(dict.fromkeys([*addresses, *(owners if noted else [])])),
-        "shares_file": path if here else "",
-        "keeps": here and not ours,
+        "key_user_urls": list(dict.fromkeys(key_user_urls)),
+        "shares_file": path if has_key_file else "",
+        "keeps": has_key_file and not owns_keys,
         "owners": owners,
     }
 
 
-def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """List the files to delete from the controller after the servers are removed.
 
     Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
@@ -96,16 +97,19 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     files += [paths.mark, f"{paths.home}/{LOCK_FILE}"]
     if paths.state and not _has_other_servers(paths.state):
         files.append(paths.state)
-    gone = [host for host in plan.play_hosts if plan.registered(host).inspection.get("kept") == ""]
+    removed_hosts = [host for host in plan.play_hosts if plan.registered(host).inspection.get("kept") == ""]
+    certified = []
+    if paths.certificates.kept:
+        certified = [vars(member) for member in plan.servers(removed_hosts).values()]
     return {
         "saved": _keys_of_snapshots(plan),
         "files": [path for path in files if os.path.lexists(path)],
         "directories": [paths.secrets, paths.home],
-        "certified": [vars(member) for member in plan.servers(gone).values()] if paths.certificates.kept else [],
+        "certified": certified,
     }
 
 
-def last_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def list_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """List the key files to save for the last snapshot of a decommissioned cluster.
 
     Raise RaftError if its seal key is missing.
@@ -117,7 +121,8 @@ def last_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) 
             "holdfast_backup=false"
         )
     stem = f"{plan.paths.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
-    saved, notes = [], []
+    saved = []
+    notes = []
     if plan.seal_key:
         saved.append({"src": plan.seal_key, "dest": f"{stem}.seal.key"})
         notes.append(
@@ -139,18 +144,20 @@ def _keys_of_snapshots(plan: Plan) -> list[Options]:
     These are the snapshots on this controller, and those that a scheduled job has stored elsewhere.
     """
     paths = plan.paths
-    scheduled = plan.schedule_state or any(
-        plan.registered(host).removed_schedule.get("changed") for host in plan.play_hosts
-    )
-    if not scheduled and not any(
-        glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")
-    ):
+    if not _has_snapshots(plan):
         return []
     return paths.unsaved("clean", [paths.keys.shares_file, paths.seal_key, paths.previous_seal_key])
 
 
+def _has_snapshots(plan: Plan) -> bool:
+    if plan.schedule_state:
+        return True
+    if any(plan.registered(host).removed_schedule.get("changed") for host in plan.play_hosts):
+        return True
+    directory = glob.escape(plan.paths.snapshots)
+    return any(glob.glob(f"{directory}/**/*.{ending}", recursive=True) for ending in ("snap", "dump"))
+
+
 def _has_other_servers(state: str) -> bool:
-    """Return whether the directory holdfast_state_dir still holds processes or data of servers from another inventory
-    group.
-    """
+    """Return whether holdfast_state_dir still holds processes or data of another group's servers."""
     return any(glob.glob(f"{glob.escape(state)}/{place}") for place in ("run/*/state.json", "lib/*/*"))

@@ -7,9 +7,7 @@
 from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    NodeStatus,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
@@ -72,20 +70,16 @@ def _plan_sandbox(plan: Plan, run_module: RunModule, earlier: PlanResult, workfl
     The cluster need not respond, and no token is needed.
     """
     errors = {host: plan.registered(host).host_info.get("error") for host in earlier["inspecting"]}
-    found = raft_info(run_module, probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
-    nodes = dict(zip(plan.wanted, found.get("nodes", ())))
+    info = raft_info(run_module, probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
+    nodes = dict(zip(plan.wanted, info.get("nodes", ())))
     usable = [host for host, error in errors.items() if not error]
     if not usable:
-        raise RaftError(f"no host can run the drill: {'; '.join(f'{host}: {error}' for host, error in errors.items())}")
+        reasons = "; ".join(f"{host}: {error}" for host, error in errors.items())
+        raise RaftError(f"no host can run the drill: {reasons}")
     host = min(usable, key=lambda name: _rank(nodes.get(name)))
-    identities = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
-    return {
-        "drilling": host,
-        "drill": {
-            "cluster_id": identities.pop() if len(identities) == 1 else "",
-            **_options(plan, host, workflow_snapshot),
-        },
-    }
+    cluster_ids = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
+    cluster_id = cluster_ids.pop() if len(cluster_ids) == 1 else ""
+    return {"drilling": host, "drill": {"cluster_id": cluster_id, **_options(plan, host, workflow_snapshot)}}
 
 
 def _rank(node: NodeStatus | None) -> int:
@@ -98,20 +92,36 @@ def _rank(node: NodeStatus | None) -> int:
 
 
 def _options(plan: Plan, host: str, workflow_snapshot: str) -> Options:
-    variables, own = plan.variables, RunVariables(plan.hostvars[host])
-    other_shares, wanted = variables.path("holdfast_restore_shares_file"), variables.text("holdfast_drill_from")
-    saved = "" if wanted else workflow_snapshot
-    named = [text for text in map(own.text, ("holdfast_node_archive", "holdfast_release")) if text not in ("", "auto")]
-    packages = [text if is_download(text) else absolute(text) for text in named]
-    extras = own.names("holdfast_node_extras" if own.has("holdfast_node_extras") else "holdfast_extras")
+    variables = plan.variables
+    host_variables = RunVariables(plan.hostvars[host])
+    other_shares = variables.path("holdfast_restore_shares_file")
+    stored_snapshot = variables.text("holdfast_drill_from")
+    path = snapshot_given(plan)
+    if not path and not plan.schedule:
+        path = plan.paths.snapshots
+        if workflow_snapshot and not stored_snapshot:
+            path = workflow_snapshot
+    extras_variable = "holdfast_node_extras" if host_variables.has("holdfast_node_extras") else "holdfast_extras"
+    extras = list(host_variables.names(extras_variable))
+    if plan.pgp_keys:
+        extras.append("pgp")
     return {
-        "path": snapshot_given(plan) or ("" if plan.schedule else saved or plan.paths.snapshots),
-        "snapshot": wanted,
+        "path": path,
+        "snapshot": stored_snapshot,
         "shares_file": other_shares or plan.paths.keys.shares_file,
         "shares_command": [] if other_shares else plan.paths.keys.shares_command,
         "seal_key_files": [plan.paths.seal_key, plan.paths.previous_seal_key],
-        "package": packages[0] if packages else "" if plan.service else "auto",
-        "extras": [*extras, *(["pgp"] if plan.pgp_keys else [])],
-        "archive_cache": own.text("holdfast_node_archive_cache"),
-        "python": own.text("holdfast_node_python"),
+        "package": _package(plan, host_variables),
+        "extras": extras,
+        "archive_cache": host_variables.text("holdfast_node_archive_cache"),
+        "python": host_variables.text("holdfast_node_python"),
     }
+
+
+def _package(plan: Plan, host_variables: RunVariables) -> str:
+    """Return the archive or release that the inventory names, so that the drill can rehearse the upgrade to it."""
+    for name in ("holdfast_node_archive", "holdfast_release"):
+        package = host_variables.text(name)
+        if package not in ("", "auto"):
+            return package if is_download(package) else absolute(package)
+    return "" if plan.service else "auto"

@@ -18,29 +18,28 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\d|has not responded|log of that server")
 
 
-def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def find_logs(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Return the error (`fault`), and the hosts whose logs may explain it.
 
     Without `result`, it is the error of the rescued task.
     """
     results = [plan.result, *(plan.registered(host).failure for host in plan.initial_hosts)]
-    fault = next((str(result["msg"]) for result in results if result.get("msg")), "The task above has failed")
-    wanted = UNEXPLAINED.search(fault) and plan.variables.flag("holdfast_status_hosts", True)
-    return {"fault": fault, "inspecting": list(plan.initial_hosts) if wanted else []}
+    messages = [str(result["msg"]) for result in results if result.get("msg")]
+    error = messages[0] if messages else "The task above has failed"
+    reads_logs = UNEXPLAINED.search(error) and plan.variables.flag("holdfast_status_hosts", True)
+    return {"fault": error, "inspecting": list(plan.initial_hosts) if reads_logs else []}
 
 
 def fail(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
-    """Raise RaftError with the error in `result`, which the step `hosts` has returned, and with the errors in the
-    logs.
-    """
+    """Raise RaftError with the error that `find_logs` has returned, and with the errors in the logs."""
     raise RaftError(with_logs(plan, plan.result["fault"], plan.result["inspecting"]))
 
 
-def with_logs(plan: Plan, fault: str, inspected: t.Iterable[str]) -> str:
-    """Add the errors that raft_host_info has found in the logs of the hosts `inspected` to the message `fault`."""
-    logged: dict[str, list[str]] = {}
+def with_logs(plan: Plan, message: str, inspected: t.Iterable[str]) -> str:
+    """Add the errors that raft_host_info has found in the logs of the hosts `inspected` to a message."""
+    hosts_by_error: dict[str, list[str]] = {}
     for host in inspected:
         for error in plan.registered(host).host_info.get("errors") or ():
-            logged.setdefault(error, []).append(host)
-    quotes = [f"The log of {', '.join(names)} says: {error}" for error, names in logged.items()]
-    return ". ".join([fault.rstrip("."), *quotes]) if quotes else fault
+            hosts_by_error.setdefault(error, []).append(host)
+    quotes = [f"The log of {', '.join(names)} says: {error}" for error, names in hosts_by_error.items()]
+    return ". ".join([message.rstrip("."), *quotes]) if quotes else message

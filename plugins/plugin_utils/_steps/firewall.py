@@ -12,9 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._address import endp
 from ansible_collections.holdfast.raft.plugins.module_utils._network.backend import Rule
 from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import is_loopback
 from ansible_collections.holdfast.raft.plugins.module_utils._network.rules import FIREWALLS
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    NetworkFacts,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NetworkFacts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import flag
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import FirewallPlan
@@ -51,12 +49,15 @@ def warnings(plan: Plan, hosts: t.Sequence[str], opening: t.Collection[str]) -> 
     for host in _filtering(plan, hosts):
         if host not in opening and _setting(plan, host, True):
             groups.setdefault((facts(plan, host)["firewalls"][0], facts(plan, host)["root"]), []).append(host)
-    return [
-        f"{name} is active on {', '.join(names)}, and the playbooks do not manage its "
-        f"rules{'' if root else ' without root'}. Set {SETTING if root else 'holdfast_node_become'}: true to let them "
-        f"open the servers' ports, or {SETTING}: false if you do that"
-        for (name, root), names in groups.items()
-    ]
+    messages = []
+    for (name, has_root), host_names in groups.items():
+        reason = "" if has_root else " without root"
+        variable = SETTING if has_root else "holdfast_node_become"
+        messages.append(
+            f"{name} is active on {', '.join(host_names)}, and the playbooks do not manage its rules{reason}. Set "
+            f"{variable}: true to let them open the servers' ports, or {SETTING}: false if you do that"
+        )
+    return messages
 
 
 def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str]) -> FirewallPlan:
@@ -64,45 +65,50 @@ def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str]) -> Firewall
 
     `keep` has the node IDs of the actual members, if they are known.
     """
-    members = {
-        member.node_id: sorted(
-            {endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(plan, host).get("source", "")} - {""}
-        )
-        for host, member in plan.members.items()
-        if hosts
-    }
-    return {
-        "node_ids": {host: plan.members[host].node_id for host in hosts},
-        "ports": {host: [endpoint(address)[1] for address in facts(plan, host)["listen"]] for host in hosts},
-        "members": members,
-        "keep": list(keep),
-    }
+    firewall: FirewallPlan = {"node_ids": {}, "ports": {}, "members": {}, "keep": list(keep)}
+    if not hosts:
+        return firewall
+    for host in hosts:
+        firewall["node_ids"][host] = plan.members[host].node_id
+        firewall["ports"][host] = [endpoint(address)[1] for address in facts(plan, host)["listen"]]
+    for host, member in plan.members.items():
+        addresses = {endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(plan, host).get("source", "")}
+        firewall["members"][member.node_id] = sorted(addresses - {""})
+    return firewall
 
 
 def removal(plan: Plan, hosts: t.Iterable[str], keep: t.Iterable[str] = ()) -> FirewallPlan:
     """Plan the removal of rules from `hosts`, which were not inspected. Each host knows whether it has any."""
-    ours = applies(plan) and not plan.foreign(installs=True)
-    servers = plan.servers(host for host in hosts if ours and _setting(plan, host, True))
+    is_managed = applies(plan) and not plan.foreign(installs=True)
+    servers = plan.servers(host for host in hosts if is_managed and _setting(plan, host, True))
     node_ids = {host: member.node_id for host, member in servers.items()}
     return {"node_ids": node_ids, "ports": {}, "members": {}, "keep": list(keep)}
 
 
 def advice(plan: Plan, host: str, rule: Rule) -> str:
     """Tell the operator how to add a rule to a host's active firewall. Return "" if it has none."""
-    found = facts(plan, host)
-    commands = " && ".join(FIREWALLS[name].advice(rule) for name in found.get("firewalls", ()))
-    return commands and f"{f'Set {SETTING}: true, or run' if found['root'] else 'Run'} as root on {host}: {commands}"
+    network = facts(plan, host)
+    commands = " && ".join(FIREWALLS[name].advice(rule) for name in network.get("firewalls", ()))
+    if not commands:
+        return ""
+    if network["root"]:
+        return f"Set {SETTING}: true, or run as root on {host}: {commands}"
+    return f"Run as root on {host}: {commands}"
 
 
 def api_advice(plan: Plan, hosts: t.Sequence[str]) -> dict[str, str]:
     """Map each host with an active firewall to the advice for opening its API port."""
-    return {
-        host: advice(plan, host, Rule(endpoint(facts(plan, host)["listen"][0])[1])) for host in _filtering(plan, hosts)
-    }
+    advice_by_host = {}
+    for host in _filtering(plan, hosts):
+        _address, api_port = endpoint(facts(plan, host)["listen"][0])
+        advice_by_host[host] = advice(plan, host, Rule(api_port))
+    return advice_by_host
 
 
 def _filtering(plan: Plan, hosts: t.Sequence[str]) -> list[str]:
-    return [host for host in hosts if facts(plan, host).get("firewalls")] if applies(plan) else []
+    if not applies(plan):
+        return []
+    return [host for host in hosts if facts(plan, host).get("firewalls")]
 
 
 def _setting(plan: Plan, host: str, default: bool) -> bool:
@@ -110,7 +116,6 @@ def _setting(plan: Plan, host: str, default: bool) -> bool:
 
     The run's variables include those of its first host, which must not apply to the others.
     """
-    of_play = plan.hostvars[plan.play_hosts[0]].get(SETTING) is None
-    return flag(
-        plan.hostvars[host].get(SETTING), plan.variables.flag("holdfast_firewall", default) if of_play else default
-    )
+    if plan.hostvars[plan.play_hosts[0]].get(SETTING) is None:
+        default = plan.variables.flag("holdfast_firewall", default)
+    return flag(plan.hostvars[host].get(SETTING), default)

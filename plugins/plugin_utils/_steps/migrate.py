@@ -19,18 +19,18 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restor
 def both_clusters(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Read the old cluster from the inventory. Raise RaftError if the two clusters do not allow a migration."""
     old = old_plan(plan)
-    if fault := rules.inventory_error(old, as_restore(plan, old)):
-        raise RaftError(fault)
+    if error := rules.inventory_error(old, as_restore(plan, old)):
+        raise RaftError(error)
     jobs.check_home(old, run_module)
     return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*plan.wanted, *old.wanted]}
 
 
-def restored(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_token(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Find the token that the new cluster accepts after the move, as the playbook restore does."""
-    found = restore.restore(as_restore(plan, old_plan(plan)), run_module, {})
-    if not found["has_token"]:
+    restore_plan = restore.restore(as_restore(plan, old_plan(plan)), run_module, {})
+    if not restore_plan["has_token"]:
         raise RaftError(
             f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set "
             "holdfast_token_file"
         )
-    return {**found, "empty_cluster_id": earlier.get("empty_cluster_id", "")}
+    return {**restore_plan, "empty_cluster_id": earlier.get("empty_cluster_id", "")}

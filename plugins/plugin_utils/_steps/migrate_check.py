@@ -28,33 +28,37 @@ class Examination:
     """One examination. Raises RaftError if the clusters cannot be examined."""
 
     def __init__(self, clusters: Clusters, open_copy: OpenCopy) -> None:
-        self._clusters, self._open_copy = clusters, open_copy
-        old, new = clusters.old, clusters.new
+        self._clusters = clusters
+        self._open_copy = open_copy
+        old = clusters.old
+        new = clusters.new
         api = restore.restore(new, clusters.on_new, {})["api"]
         self._token = {**token_of(new), "token_file": api["token_file"], "token_command": api["token_command"]}
-        infos = [
-            raft_info(clusters.on_old, tolerate=True, probe=False),
-            raft_info(clusters.on_new, tolerate=True, probe=False, **self._token),
-        ]
-        if (
-            fault := rules.cluster_error(old, infos[0])
-            or rules.cluster_error(new, infos[1])
-            or rules.version_error(old, new, infos)
-        ):
-            raise RaftError(fault)
-        self._source, self._target = (info["nodes"][0]["product"] for info in infos)
+        old_info = raft_info(clusters.on_old, tolerate=True, probe=False)
+        new_info = raft_info(clusters.on_new, tolerate=True, probe=False, **self._token)
+        error = (
+            rules.cluster_error(old, old_info)
+            or rules.cluster_error(new, new_info)
+            or rules.version_error(old, new, [old_info, new_info])
+        )
+        if error:
+            raise RaftError(error)
+        self._source = old_info["nodes"][0]["product"]
+        self._target = new_info["nodes"][0]["product"]
         self._refusals: list[str] = []
-        self._said: list[str] = []
+        self._notes: list[str] = []
 
     def result(self) -> PlanResult:
         """Return the lines of the report, and `refusal` with the reasons against the move, or an empty one."""
-        clusters, old, new = self._clusters, self._clusters.old, self._clusters.new
+        clusters = self._clusters
+        old = self._clusters.old
+        new = self._clusters.new
         facts = self._facts()
-        locked = rules.key_errors(old, new, facts)
-        self._refusals = [*rules.target_errors(new, facts), *locked]
+        key_errors = rules.key_errors(old, new, facts)
+        self._refusals = [*rules.target_errors(new, facts), *key_errors]
         report = clusters.check(self._target)
-        if locked:
-            self._said.append("note: the data can be examined only when the new cluster can open it")
+        if key_errors:
+            self._notes.append("note: the data can be examined only when the new cluster can open it")
         else:
             with tempfile.TemporaryDirectory(prefix="holdfast-") as directory:
                 try:
@@ -62,14 +66,13 @@ class Examination:
                 except RaftError as exc:
                     self._refusals.append(f"The trial of the move failed: {exc}")
         audit = AuditMove.of(old, new, KINDS[self._target], report)
-        reasons = [
-            text.rstrip(".") for text in (*self._refusals, *audit.refusals(), conversion.refusal(report)) if text
-        ]
+        refusals = [*self._refusals, *audit.refusals(), conversion.refusal(report)]
+        reasons = [refusal.rstrip(".") for refusal in refusals if refusal]
         return {
             "summary": [
                 f"from {old.name} ({self._source}) to {new.name} ({self._target})",
                 *conversion.describe(report),
-                *self._said,
+                *self._notes,
                 *audit.notes(),
                 "stop all writers first: a write between the last snapshot and the stop of the old cluster does not "
                 "move",
@@ -80,7 +83,8 @@ class Examination:
         }
 
     def _facts(self) -> rules.Facts:
-        clusters, seal_key = self._clusters, self._clusters.new.seal_key or None
+        clusters = self._clusters
+        seal_key = self._clusters.new.seal_key or None
         stored = raft_info(
             clusters.on_old, tolerate=True, probe=False, token="", token_file=clusters.keys, token_command=[]
         )
@@ -96,33 +100,31 @@ class Examination:
 
         A failure of the trial is added to the refusals.
         """
-        clusters, snapshot = self._clusters, f"{directory}/old.snap"
+        clusters = self._clusters
+        snapshot = f"{directory}/old.snap"
         trial = Trial(clusters, directory, report, self._token)
         clusters.on_old("raft_snapshot", path=snapshot, allow_ephemeral=True)
         if converts(self._source, self._target):
-            original, snapshot = snapshot, f"{directory}/new.snap"
+            original = snapshot
+            snapshot = f"{directory}/new.snap"
             converted = clusters.convert(original, self._target, dest=snapshot)
-            report = merged(
-                report,
-                {**converted, "findings": [one.entry(report["accepted"]) for one in findings.lost_logins(converted)]},
-            )
+            lost_logins = [finding.entry(report["accepted"]) for finding in findings.lost_logins(converted)]
+            report = merged(report, {**converted, "findings": lost_logins})
             if missing := [entry["name"] for entry in converted["left_behind"] if not entry["accepted"]]:
                 converted = clusters.convert(original, self._target, missing, dest=snapshot)
             if converted["refusals"]:
-                self._said.append("note: a copy can be compared only when the snapshot can be converted")
+                self._notes.append("note: a copy can be compared only when the snapshot can be converted")
                 return report
         try:
-            found, said = trial.compare(self._open_copy, snapshot, report)
+            differences, note = trial.compare(self._open_copy, snapshot, report)
         except RaftError as exc:
             self._refusals.append(f"{self._target} has failed on a copy of the old cluster's data: {exc}")
             return report
-        self._said.append(said)
-        entries = {
-            entry["name"]: entry
-            for entry in (*report["findings"], *(finding.entry(report["accepted"]) for finding in found))
-        }
+        self._notes.append(note)
+        new_entries = [difference.entry(report["accepted"]) for difference in differences]
+        entries = {entry["name"]: entry for entry in (*report["findings"], *new_entries)}
         if unused := [name for name in clusters.leave_behind if findings.is_name(name) and name not in entries]:
-            self._said.append(
+            self._notes.append(
                 f"note: holdfast_leave_behind accepts differences that were not found: {', '.join(unused)}"
             )
         return {**report, "findings": list(entries.values())}
@@ -138,10 +140,8 @@ def merged(checked: conversion.Report, converted: conversion.Report) -> conversi
 
     Lists are joined, and otherwise the converter's entries count.
     """
-    both = [
-        name for name, value in converted.items() if isinstance(value, list) and isinstance(checked.get(name), list)
-    ]
-    joined = {
-        name: [*converted[name], *(item for item in checked[name] if item not in converted[name])] for name in both
-    }
-    return {**checked, **converted, **joined}
+    report = {**checked, **converted}
+    for name, value in converted.items():
+        if isinstance(value, list) and isinstance(checked.get(name), list):
+            report[name] = value + [item for item in checked[name] if item not in value]
+    return report

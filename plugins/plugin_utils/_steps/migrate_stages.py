@@ -44,89 +44,99 @@ class Migration:
     """One run of the playbook migrate. Each public method is a step, and returns its entries for the plan."""
 
     def __init__(self, clusters: Clusters, earlier: PlanResult, open_copy: OpenCopy) -> None:
-        self._clusters, self._old, self._new, self._earlier = clusters, clusters.old, clusters.new, earlier
+        self._clusters = clusters
+        self._old = clusters.old
+        self._new = clusters.new
+        self._earlier = earlier
         self._open_copy = open_copy
         self._directory = self._new.paths.migration
         self._record = record.Record.load(self._directory)
         self._back = self._new.variables.flag("holdfast_back")
-        self._snapshot, self._converted, self._inventory = (
-            f"{self._directory}/{name}" for name in ("old.snap", "new.snap", "inventory")
-        )
+        self._snapshot = f"{self._directory}/old.snap"
+        self._converted = f"{self._directory}/new.snap"
+        self._inventory = f"{self._directory}/inventory"
         self.changed = False
         if self._first and self._record.stage != "done":
             clusters.fill_only(self._first)
 
     def plan(self) -> PlanResult:
         """Check the run, and prepare the servers for continuing an interrupted one."""
-        stage, old, new, filled = self._record.stage, self._old, self._new, self._clusters.filled
+        stage = self._record.stage
+        old = self._old
+        new = self._new
+        filled = self._clusters.filled
         _refuse(
             rules.record_error(self._record, self._back, old, new)
             or rules.host_error(old)
             or rules.host_error(new, self._first)
         )
         if stage in ("none", "begun") and not self._back:
-            return self._look()
+            return self._examine()
         if stage in record.HAS_COPY and not self._back:
             self._require_stopped(old, "It may have newer data than the copy. Return to it with holdfast_back=true")
         if new.check_mode:
-            self.changed = stage != ("returned" if self._back else "done")
-            return {
-                "summary": [
-                    f"the migration is at the stage {stage}, and a run would {'go back' if self._back else 'continue'} "
-                    "from there"
-                ]
-            }
+            final_stage = "returned" if self._back else "done"
+            self.changed = stage != final_stage
+            action = "go back" if self._back else "continue"
+            return {"summary": [f"the migration is at the stage {stage}, and a run would {action} from there"]}
         if self._back:
             self._advance(record.BACK.get(stage, stage))
             return {}
         if stage == "stopping":
             return {"starting": old.wanted}
         # OpenBao and Vault may need a restart before they accept the restored keys.
-        down = (
-            [host for host, node in self._clusters.nodes(filled).items() if node["sealed"]]
-            if stage in record.HAS_COPY
-            else []
-        )
-        return {"stopping": down, "starting": down} if stage != "done" else {}
+        sealed_hosts = []
+        if stage in record.HAS_COPY:
+            sealed_hosts = [host for host, node in self._clusters.nodes(filled).items() if node["sealed"]]
+        if stage == "done":
+            return {}
+        return {"stopping": sealed_hosts, "starting": sealed_hosts}
 
-    def _look(self) -> PlanResult:
+    def _examine(self) -> PlanResult:
         """Examine both clusters, and report what moves and what forbids the move."""
         self.changed = self._new.check_mode
         return Examination(self._clusters, self._open_copy).result()
 
     def save(self) -> PlanResult:
         """Create the canaries, save the snapshot and the inventory for the proof, and have the old cluster stopped."""
-        clusters, found = self._clusters, self._record
-        if found.stage not in ("none", "begun", "stopping"):
+        clusters = self._clusters
+        progress = self._record
+        if progress.stage not in ("none", "begun", "stopping"):
             return {}
         examined = self._earlier
-        if found.stage == "stopping":
+        if progress.stage == "stopping":
             _remove(self._old.paths.out_of_service)
             self._open(self._old)
             self._advance("begun")
             examined = Examination(clusters, self._open_copy).result()
         _refuse(examined.get("refusal", ""))
-        found.run_id, found.old_home = found.run_id or secrets.token_hex(8), self._old.paths.home
-        source, target = (next(iter(clusters.nodes(plan).values())) for plan in (self._old, self._new))
-        found.source, found.target = source["product"], target["product"]
-        found.report = clusters.check(found.target)
-        _refuse(conversion.refusal(found.report))
-        found.report.update(findings=examined.get("findings", []), empty_cluster_id=target["cluster_id"])
+        progress.run_id = progress.run_id or secrets.token_hex(8)
+        progress.old_home = self._old.paths.home
+        source = clusters.nodes(self._old)[self._old.wanted[0]]
+        target = clusters.nodes(self._new)[self._new.wanted[0]]
+        progress.source = source["product"]
+        progress.target = target["product"]
+        progress.report = clusters.check(progress.target)
+        _refuse(conversion.refusal(progress.report))
+        progress.report.update(findings=examined.get("findings", []), empty_cluster_id=target["cluster_id"])
         self._advance("begun")
-        clusters.on_old("migration_canaries", state="present", run_id=found.run_id)
+        clusters.on_old("migration_canaries", state="present", run_id=progress.run_id)
         # The inventory comes second, so that the proof notices a write that the snapshot has missed.
         for _attempt in range(SNAPSHOT_ATTEMPTS):
             began = time.monotonic()
-            found.index = clusters.on_old("raft_snapshot", path=self._snapshot, force=True, allow_ephemeral=True)[
-                "index"
-            ]
+            snapshot = clusters.on_old("raft_snapshot", path=self._snapshot, force=True, allow_ephemeral=True)
+            progress.index = snapshot["index"]
             clusters.on_old(
-                "migration_proof", state="recorded", path=self._inventory, run_id=found.run_id, report=found.report
+                "migration_proof",
+                state="recorded",
+                path=self._inventory,
+                run_id=progress.run_id,
+                report=progress.report,
             )
-            if self._index() <= found.index or time.monotonic() - began > LONGEST_REPEATED_S:
+            if self._index() <= progress.index or time.monotonic() - began > LONGEST_REPEATED_S:
                 break
         self._advance("stopping")
-        record.write(self._old.paths.out_of_service, found.run_id)
+        record.write(self._old.paths.out_of_service, progress.run_id)
         return {"stopping": self._old.wanted}
 
     def _index(self) -> int:
@@ -134,18 +144,20 @@ class Migration:
 
     def restore(self) -> PlanResult:
         """Convert the snapshot and restore it into the new cluster, once no old server responds."""
-        found = self._record
-        if found.stage not in ("stopping", "stopped"):
+        progress = self._record
+        if progress.stage not in ("stopping", "stopped"):
             return {}
         self._require_stopped(self._old, "Stop it, and run again")
-        if found.stage == "stopping":
+        if progress.stage == "stopping":
             last = max(int(self._old.registered(host).data_after_stop["last_index"]) for host in self._old.wanted)
-            found.late_entries = max(0, last - found.index)
+            progress.late_entries = max(0, last - progress.index)
         with self._or_go_back():
-            if self._converts and found.stage == "stopping":
-                report = self._clusters.convert(self._snapshot, found.target, dest=self._converted, run_id=found.run_id)
+            if self._converts and progress.stage == "stopping":
+                report = self._clusters.convert(
+                    self._snapshot, progress.target, dest=self._converted, run_id=progress.run_id
+                )
                 _refuse(conversion.refusal(report))
-                found.report = merged(found.report, report)
+                progress.report = merged(progress.report, report)
             self._advance("stopped")
             return self._send()
         return {}
@@ -155,10 +167,10 @@ class Migration:
 
         After an interruption, the new cluster may be sealed, with its own keys or with the old cluster's.
         """
-        clusters, new = self._clusters, self._clusters.filled
-        if any(node["sealed"] for node in clusters.nodes(new).values()) and clusters.unseal(new, tolerate=True).get(
-            "failed"
-        ):
+        clusters = self._clusters
+        new = self._clusters.filled
+        is_sealed = any(node["sealed"] for node in clusters.nodes(new).values())
+        if is_sealed and clusters.unseal(new, tolerate=True).get("failed"):
             clusters.unseal(new, shares_file=new.paths.keys.shares_file, shares_command=new.paths.keys.shares_command)
         self._wait_for_leader(new)
         token = {**token_of(new), **restore.restore(new, clusters.on_new, {})["restore_token"]}
@@ -192,7 +204,8 @@ class Migration:
 
         OpenBao and Vault do not wait for a slow follower during a restore, and then reject it.
         """
-        clusters, ids = self._clusters, restore.node_ids(self._new, lambda registered: registered.data)
+        clusters = self._clusters
+        ids = restore.node_ids(self._new, lambda registered: registered.data)
         if not self._first:
             nodes = clusters.nodes(self._new)
             self._record.report["first"] = max(
@@ -200,60 +213,64 @@ class Migration:
             )
             self._record.store(self._directory)
             clusters.fill_only(self._first)
-        clusters.on_new(
-            "raft_peer", node_ids=[ids[host] for host in ids if host != self._first], state="absent", **token
-        )
+        follower_ids = [ids[host] for host in ids if host != self._first]
+        clusters.on_new("raft_peer", node_ids=follower_ids, state="absent", **token)
 
     def unseal(self) -> PlanResult:
         """Unseal the new cluster with the old cluster's keys, and plan the replacement of its stored keys."""
         if self._record.stage in ("restored", "proven"):
             with self._or_go_back():
                 self._open(self._clusters.filled)
-        return (
-            {**restore.restore(self._new, self._clusters.on_new, {}), "keys_due": True}
-            if self._record.stage == "restored"
-            else {}
-        )
+        if self._record.stage != "restored":
+            return {}
+        return {**restore.restore(self._new, self._clusters.on_new, {}), "keys_due": True}
 
     def prove(self) -> PlanResult:
         """Compare the new cluster with the inventory of the old one."""
-        found, said = self._record, []
-        if found.stage == "restored":
+        progress = self._record
+        summary = []
+        if progress.stage == "restored":
             with self._or_go_back():
-                self._clusters.on_copy("migration_target", remove=found.report.get("remove_after") or [])
+                self._clusters.on_copy("migration_target", remove=progress.report.get("remove_after") or [])
                 proof = self._clusters.on_copy(
-                    "migration_proof", state="compared", path=self._inventory, run_id=found.run_id, report=found.report
+                    "migration_proof",
+                    state="compared",
+                    path=self._inventory,
+                    run_id=progress.run_id,
+                    report=progress.report,
                 )
-                said = describe_proof(proof)
+                summary = describe_proof(proof)
                 self._advance("proven")
-        return {"summary": said}
+        return {"summary": summary}
 
     def settle(self) -> PlanResult:
         """Have the new cluster completed if the move is proven, or stopped if the run goes back."""
-        found = self._record
-        if found.stage != "returning":
-            return self._join() if found.stage == "proven" and self._first else {}
-        if found.report.get("rotations") is None:
-            found.report["rotations"] = self._clusters.on_copy("migration_target", True, timeout=5).get("rotations")
-            found.store(self._directory)
-        record.write(self._new.paths.out_of_service, found.run_id)
+        progress = self._record
+        if progress.stage == "proven" and self._first:
+            return self._join()
+        if progress.stage != "returning":
+            return {}
+        if progress.report.get("rotations") is None:
+            progress.report["rotations"] = self._clusters.on_copy("migration_target", True, timeout=5).get("rotations")
+            progress.store(self._directory)
+        record.write(self._new.paths.out_of_service, progress.run_id)
         return {"stopping": self._new.wanted}
 
     def _join(self) -> PlanResult:
         """Have the servers that lack the snapshot emptied and joined."""
-        clusters, new, ids = self._clusters, self._new, restore.node_ids(self._new, lambda registered: registered.data)
+        clusters = self._clusters
+        new = self._new
+        ids = restore.node_ids(self._new, lambda registered: registered.data)
         members = [member["node_id"] for member in raft_info(clusters.on_copy, probe=False)["members"]]
         if ids[self._first] not in members:
             raise RaftError(
                 f"The data has moved, but the membership of {new.name} cannot be read on {self._first}. Run this again"
             )
-        others, api = (
-            [host for host in new.wanted if host != self._first],
-            restore.restore(new, clusters.on_new, {})["api"],
-        )
-        found = restore.rejoin(new, ids, others, new.members[self._first].url, api)
+        followers = [host for host in new.wanted if host != self._first]
+        api = restore.restore(new, clusters.on_new, {})["api"]
+        rejoin_plan = restore.rejoin(new, ids, followers, new.members[self._first].url, api)
         # An interrupted run has joined the rest.
-        return {**found, "emptied": [host for host in others if ids[host] not in members]}
+        return {**rejoin_plan, "emptied": [host for host in followers if ids[host] not in members]}
 
     def release(self) -> PlanResult:
         """Have the old cluster started if the run goes back, once no server with a copy of its data responds."""
@@ -266,56 +283,64 @@ class Migration:
 
     def end(self) -> PlanResult:
         """Remove the canaries from the cluster that serves, and say what the operator must do next."""
-        clusters, found, old, new = self._clusters, self._record, self._old, self._new
+        clusters = self._clusters
+        progress = self._record
+        old = self._old
+        new = self._new
         warnings: list[str] = []
-        if found.stage == "proven":
-            clusters.on_copy("migration_canaries", state="absent", run_id=found.run_id)
+        if progress.stage == "proven":
+            clusters.on_copy("migration_canaries", state="absent", run_id=progress.run_id)
             clusters.on_copy("migration_target", revoke_jobs_of=old.wanted)
             self._advance("done")
-        elif found.stage in record.GOING_BACK:
+        elif progress.stage in record.GOING_BACK:
             self._open(old)
-            clusters.on_old("migration_canaries", state="absent", run_id=found.run_id)
-            warnings = self._rotated_passwords() if found.stage == "returning" else []
-            self._advance("returned" if found.stage == "returning" else "none")
+            clusters.on_old("migration_canaries", state="absent", run_id=progress.run_id)
+            if progress.stage == "returning":
+                warnings = self._rotated_passwords()
+                self._advance("returned")
+            else:
+                self._advance("none")
         _remove(self._snapshot, self._converted, self._inventory)
-        if found.stage == "done":
+        if progress.stage == "done":
             return {
                 "moved": new.wanted,
                 "summary": self._next_steps(),
-                "empty_cluster_id": found.report.get("empty_cluster_id", ""),
+                "empty_cluster_id": progress.report.get("empty_cluster_id", ""),
             }
-        said = f"the cluster {old.name} is in service again, and {new.name} is still empty"
-        if found.stage == "none":
+        outcome = f"the cluster {old.name} is in service again, and {new.name} is still empty"
+        if progress.stage == "none":
             shutil.rmtree(self._directory)
         else:
-            said = (
+            outcome = (
                 f"the cluster {old.name} is in service again, and {new.name} is stopped. Before another attempt, clean "
                 "and build it"
             )
-        lines = [said, *warnings]
-        fault = (
-            f"The migration failed: {found.fault.rstrip('.') or 'an earlier run had begun to go back'}. So "
-            f"{'. '.join(lines)}"
-        )
-        return {"summary": lines} if self._back else {"fault": fault}
+        lines = [outcome, *warnings]
+        if self._back:
+            return {"summary": lines}
+        cause = progress.fault.rstrip(".") or "an earlier run had begun to go back"
+        return {"fault": f"The migration failed: {cause}. So {'. '.join(lines)}"}
 
     def _rotated_passwords(self) -> list[str]:
         """Return a warning about the static roles whose password the old cluster no longer knows, or nothing."""
-        ours, theirs = self._clusters.on_old("migration_target")["rotations"], self._record.report.get("rotations")
-        paths = [
-            path
-            for path in sorted(ours)
-            if theirs is None or unix_time(ours[path]) != unix_time(theirs.get(path, ours[path]))
-        ]
+        old_rotations = self._clusters.on_old("migration_target")["rotations"]
+        new_rotations = self._record.report.get("rotations")
+        paths = []
+        for path, old_time in sorted(old_rotations.items()):
+            if new_rotations is None or unix_time(old_time) != unix_time(new_rotations.get(path, old_time)):
+                paths.append(path)
+        if not paths:
+            return []
         commands = ", ".join(re.sub(r"/static-roles?/", "/rotate-role/", path, count=1) for path in paths)
+        verb = "may have" if new_rotations is None else "has"
         return [
-            f"WARNING: {self._new.name} {'may have' if theirs is None else 'has'} changed the passwords of "
-            f"{', '.join(paths)}, so those that {self._old.name} returns no longer work. To replace them, write to "
-            f"{commands}"
-        ] * bool(paths)
+            f"WARNING: {self._new.name} {verb} changed the passwords of {', '.join(paths)}, so those that "
+            f"{self._old.name} returns no longer work. To replace them, write to {commands}"
+        ]
 
     def _next_steps(self) -> list[str]:
-        old, new = self._old, self._new
+        old = self._old
+        new = self._new
         sources = list(map(str, new.variables.value("ansible_inventory_sources") or ()))
         back = f"migrate -e holdfast_migrate_from={old.group} -e holdfast_confirm={old.name} -e holdfast_back=true"
         return [
@@ -331,7 +356,8 @@ class Migration:
 
     def plays(self) -> PlanResult:
         """Return the hosts of the plays that have work at this stage, so that no other play is announced."""
-        stage, hosts = self._record.stage, [] if self._new.check_mode else self._new.wanted
+        stage = self._record.stage
+        hosts = [] if self._new.check_mode else self._new.wanted
         return {
             "moving": hosts if stage in record.MOVING else [],
             "returning": hosts if stage in record.GOING_BACK else [],
@@ -387,20 +413,21 @@ class Migration:
 
 def describe_proof(proof: ModuleResult) -> list[str]:
     """Return the lines that say what migration_proof has found equal, and what it has not compared."""
-    equal, excused = (
-        ", ".join(f"{name}: {count}" for name, count in proof[key].items()) for key in ("counts", "not_compared")
-    )
-    mounts = ", ".join(proof["settings_only"])
-    return [
-        f"equal in both clusters ({equal})",
-        *([f"not compared ({excused})"] if excused else []),
-        *([f"not compared, so test them yourself: the contents of {mounts}"] if mounts else []),
-    ]
+    lines = [f"equal in both clusters ({_describe_counts(proof['counts'])})"]
+    if proof["not_compared"]:
+        lines.append(f"not compared ({_describe_counts(proof['not_compared'])})")
+    if proof["settings_only"]:
+        lines.append(f"not compared, so test them yourself: the contents of {', '.join(proof['settings_only'])}")
+    return lines
 
 
-def _refuse(fault: str) -> None:
-    if fault:
-        raise RaftError(fault)
+def _describe_counts(counts: t.Mapping[str, int]) -> str:
+    return ", ".join(f"{name}: {count}" for name, count in counts.items())
+
+
+def _refuse(error: str) -> None:
+    if error:
+        raise RaftError(error)
 
 
 def _remove(*paths: str) -> None:

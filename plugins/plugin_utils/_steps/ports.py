@@ -26,9 +26,7 @@ API, CLUSTER = 0, 1  # the positions in a server's pair of addresses
 
 
 class Failure(t.NamedTuple):
-    """A failed connection from the host `origin`, whose address is `source`, to the API or CLUSTER port of the host
-    `target`.
-    """
+    """A failed connection from the host `origin` at the address `source`, to the API or CLUSTER port of `target`."""
 
     origin: str
     target: str
@@ -41,36 +39,38 @@ def checks(plan: Plan, hosts: t.Sequence[str], joining: t.Collection[str]) -> di
     """Plan the connections that each of `hosts` tries: those from and to the servers that join."""
     if not joining or not firewall.applies(plan):
         return {}
-    return {
-        host: {
-            "listen": firewall.facts(plan, host)["listen"],
-            # A sealed server binds its cluster port when it is unsealed, so that port must stay free.
-            "stands_in": not _is_running(plan, host),
-            "joins": host in joining,
-            "targets": [
-                url
-                for other in plan.members
-                if other != host and (host in joining or other in joining)
-                for url in _urls(plan, other)
-                if not is_loopback(endpoint(url)[0])
-            ],
-        }
-        for host in hosts
-        if firewall.facts(plan, host)
-    }
+    port_checks: dict[str, PortCheck] = {}
+    for host in hosts:
+        if network := firewall.facts(plan, host):
+            port_checks[host] = {
+                "listen": network["listen"],
+                # A sealed server binds its cluster port when it is unsealed, so that port must stay free.
+                "stands_in": not _is_running(plan, host),
+                "joins": host in joining,
+                "targets": _targets(plan, host, joining),
+            }
+    return port_checks
 
 
-def verdict(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def _targets(plan: Plan, origin: str, joining: t.Collection[str]) -> list[str]:
+    urls: list[str] = []
+    for target in plan.members:
+        if target != origin and (origin in joining or target in joining):
+            urls += _urls(plan, target)
+    return [url for url in urls if not is_loopback(endpoint(url)[0])]
+
+
+def check_ports(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError if a port is closed that the run needs. Return warnings about the other closed ports."""
-    checked, opened = earlier["port_checks"], earlier["firewall"]["node_ids"]
+    checked = earlier["port_checks"]
+    opened = earlier["firewall"]["node_ids"]
     predicted = [host for host in opened if plan.check_mode and plan.registered(host).firewall.get("changed")]
-    closed = [
-        found
-        for found in _failures(plan, checked)
-        if found.target not in predicted and _is_closed(plan, checked, found)
-    ]
-    messages = [_describe(plan, found, found.target in opened) for found in closed]
-    if any(_is_needed(plan, checked, found) for found in closed) and not plan.variables.flag("holdfast_force"):
+    closed = []
+    for failure in _failures(plan, checked):
+        if failure.target not in predicted and _is_closed(plan, checked, failure):
+            closed.append(failure)
+    messages = [_describe(plan, failure, failure.target in opened) for failure in closed]
+    if any(_is_needed(plan, checked, failure) for failure in closed) and not plan.variables.flag("holdfast_force"):
         raise RaftError(
             "\n".join([*messages, "No server was changed. Run the playbook again when these ports are open"])
         )
@@ -87,33 +87,33 @@ def verdict(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleRe
 def _failures(plan: Plan, checked: t.Iterable[str]) -> t.Iterator[Failure]:
     owners = {url: (host, kind) for host in plan.members for kind, url in enumerate(_urls(plan, host))}
     for origin in checked:
-        for url, found in plan.registered(origin).connections.get("failures", {}).items():
-            yield Failure(origin, *owners[url], found["reason"], found["source"])
+        for url, failure in plan.registered(origin).connections.get("failures", {}).items():
+            yield Failure(origin, *owners[url], failure["reason"], failure["source"])
 
 
-def _is_closed(plan: Plan, checked: t.Mapping[str, PortCheck], found: Failure) -> bool:
+def _is_closed(plan: Plan, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
     """Return whether the network has caused a failure, and not a server that is down or sealed."""
-    if found.target not in checked:
-        is_up = plan.members[found.target].url not in plan.registered(found.origin).connections["failures"]
-        return is_up and found.reason != REFUSED
-    address = checked[found.target]["listen"][found.kind]
-    target = plan.registered(found.target)
+    if failure.target not in checked:
+        is_up = plan.members[failure.target].url not in plan.registered(failure.origin).connections["failures"]
+        return is_up and failure.reason != REFUSED
+    address = checked[failure.target]["listen"][failure.kind]
+    target = plan.registered(failure.target)
     listened = address in target.connections.get("listening", ()) and address in target.listener.get("listening", ())
-    return listened or found.reason != REFUSED
+    return listened or failure.reason != REFUSED
 
 
-def _is_needed(plan: Plan, checked: t.Mapping[str, PortCheck], found: Failure) -> bool:
+def _is_needed(plan: Plan, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
     """Return whether the cluster needs a connection.
 
     A server joins through a member's API, and any voter may have to lead.
     """
-    if found.kind == API:
-        return not (found.target in checked and checked[found.target]["joins"])
-    return not (plan.members[found.origin].non_voter and plan.members[found.target].non_voter)
+    if failure.kind == API:
+        return not (failure.target in checked and checked[failure.target]["joins"])
+    return not (plan.members[failure.origin].non_voter and plan.members[failure.target].non_voter)
 
 
-def _describe(plan: Plan, found: Failure, opened: bool) -> str:
-    origin, target, kind, reason, source = found
+def _describe(plan: Plan, failure: Failure, opened: bool) -> str:
+    origin, target, kind, reason, source = failure
     address, port = endpoint(_urls(plan, target)[kind])
     problem = f"{origin} cannot reach {target} on port {port} ({address}: {reason})."
     if reason == UNRESOLVED:
@@ -122,15 +122,18 @@ def _describe(plan: Plan, found: Failure, opened: bool) -> str:
         return f"{problem} Give {origin} a route to that address"
     facts = firewall.facts(plan, target)
     zone = plan.registered(target).listener.get("zones", {}).get(source, "")
-    rule = Rule(endpoint(facts["listen"][kind])[1] if facts else port, source if kind == CLUSTER else "", zone)
+    listen_port = endpoint(facts["listen"][kind])[1] if facts else port
+    allowed_source = source if kind == CLUSTER else ""
+    rule = Rule(listen_port, allowed_source, zone)
     if not facts:
         commands = ", or ".join(backend.advice(rule) for backend in FIREWALLS.values())
         return f"{problem} Run the playbook without --limit, or run as root on {target}: {commands}"
     if not facts["firewalls"]:
+        program = "ip6tables" if ":" in source else "iptables"
         return (
             f"{problem} Neither firewalld nor ufw is active on {target}, whose server listens on "
             f"{facts['listen'][kind]}. Allow TCP from {source} in the network's firewall or security group, or on "
-            f"{target}, for example with: ip{'6' if ':' in source else ''}tables -I INPUT -p tcp -s {source} --dport "
+            f"{target}, for example with: {program} -I INPUT -p tcp -s {source} --dport "
             f"{rule.port} -j ACCEPT"
         )
     if opened:

@@ -27,40 +27,39 @@ def rekey(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
 
     Each rekey writes PGP-encrypted keys to a new directory, so that no key holder's file is overwritten.
     """
-    wanted = new_cluster(plan)
+    key_options = new_cluster(plan)
     for name in ("secret_shares", "secret_threshold"):
-        wanted[name] = plan.variables.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
-    if wanted["share_dir"]:
-        wanted["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
+        key_options[name] = plan.variables.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
+    if key_options["share_dir"]:
+        key_options["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
     rotation: PlanResult = _rotation(plan, run_module, earlier) if plan.rotates_seal_key else {"rotating": []}
-    return {"new_cluster": wanted, "snapshots": plan.paths.snapshots, **rotation}
+    return {"new_cluster": key_options, "snapshots": plan.paths.snapshots, **rotation}
 
 
-def outcome(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return the summary of a rekey: where the old and the new keys are stored, and whether the cluster accepts the new
-    ones.
+def prove_keys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return the summary of a rekey: where the old and new keys are, and whether the cluster accepts the new ones.
 
     The cluster's status is read without a token, because the token may not be allowed to read the membership.
     """
-    said = [
+    summary = [
         f"The new keys are in {plan.paths.keys.place}. The old ones are in {plan.result['former_shares_file']}, with "
         "the token that is stored beside them. They open the snapshots that were saved until now, so delete the file "
         "with the last of those."
     ]
     if earlier["rotating"]:
-        said.append(
+        summary.append(
             f"The new seal key is in {plan.seal_key}: back it up now. Those snapshots also need the old one, which is "
             "in the same directory as the old keys."
         )
     if plan.result.get("share_files"):
-        said.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
+        summary.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
     try:
-        lines, fault = report_keys(
-            plan, run_module, raft_info(run_module, probe=False, token="", token_file="", token_command=[])
-        )
+        info = raft_info(run_module, probe=False, token="", token_file="", token_command=[])
+        key_lines, key_error = report_keys(plan, run_module, info)
     except RaftError as exc:  # The operator must still learn where the keys are.
-        lines, fault = [], str(exc)
-    return {"summary": [*said, *lines], "key_fault": fault}
+        key_lines = []
+        key_error = str(exc)
+    return {"summary": [*summary, *key_lines], "key_fault": key_error}
 
 
 def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

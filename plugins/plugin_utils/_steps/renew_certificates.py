@@ -31,25 +31,32 @@ def renew(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResul
             "installing": [],
             "warnings": [f"nothing was renewed, because the certificates of {plan.name} come from elsewhere"],
         }
-    pki, own = pki_options(plan), plan.paths.certificates
-    installed = [
-        ca_checks.HostCertificates(host, member.url, seen["ca"], seen["certificate"], own=f"{own.directory}/{host}.pem")
-        for host, member in plan.members.items()
-        if (seen := plan.registered(host).inspection).get("certificate")
-        and not plan.hostvars[host].get("holdfast_tls_cert")
-    ]
+    pki = pki_options(plan)
+    certificates = plan.paths.certificates
+    installed = []
+    for host, member in plan.members.items():
+        inspection = plan.registered(host).inspection
+        if inspection.get("certificate") and not plan.hostvars[host].get("holdfast_tls_cert"):
+            path = f"{certificates.directory}/{host}.pem"
+            installed.append(
+                ca_checks.HostCertificates(host, member.url, inspection["ca"], inspection["certificate"], own=path)
+            )
     if not installed:
         raise RaftError(f"No host of {plan.name} has a certificate to renew. Run the playbook build first")
-    names = [one.host for one in installed]
+    names = [entry.host for entry in installed]
     pki["servers"] = [server for server in pki["servers"] if server["host"] in names]
-    ca_checks.check(ca_checks.ControllerCa(own.ca, os.path.join(own.directory, "ca.key"), ca_name(plan)), installed)
+    ca_checks.check(
+        ca_checks.ControllerCa(certificates.ca, os.path.join(certificates.directory, "ca.key"), ca_name(plan)),
+        installed,
+    )
     due = store.due(pki)
     for file, reasons in due.items():
-        if others := sorted(set(reasons) - {certificate.EXPIRES_SOON, certificate.KEY_MODE}):
+        if other_reasons := sorted(set(reasons) - {certificate.EXPIRES_SOON, certificate.KEY_MODE}):
             raise RaftError(
-                f"{file} needs more than a renewal ({', '.join(others)}). Nothing was changed. Run the playbook build"
+                f"{file} needs more than a renewal ({', '.join(other_reasons)}). Nothing was changed. Run the playbook "
+                "build"
             )
-    ca_checks.check_newest(own.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
+    ca_checks.check_newest(certificates.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
     return {"installing": names, "pki": pki, "certificates_due": bool(due)}
 
 

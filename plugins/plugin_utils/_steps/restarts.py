@@ -19,29 +19,29 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 
 
 def hand_over(plan: Plan, restarting: t.Sequence[str]) -> PlanResult:
-    """Return the last server to restart, if one with the same change must lead first, and the servers to roll back if
-    none can.
+    """Plan that a server with the new configuration leads before the last one restarts, and the rollback if none can.
 
     A change of the version or the seal cannot be undone that way, and holdfast_node reports no `change` for it.
     """
-    seen = {host: plan.registered(host).inspection for host in plan.wanted if host in plan.play_hosts}
-    changing = [host for host in restarting if seen[host].get("restart")]
-    undoable = []
-    if (
-        changing
-        and changing[-1] == restarting[-1]
-        and all(seen[host].get("change") for host in changing)
-        and not plan.check_mode
-    ):
-        last = seen[changing[-1]]["change"]
-        earlier = [
-            host
-            for host in seen
-            if host not in restarting and not seen[host].get("restart") and seen[host].get("change") == last
-        ]
-        undoable = [*earlier, *changing[:-1]]  # An interrupted run has restarted the earlier ones.
+    undoable = _undoable(plan, restarting)
     can_lead = any(not plan.members[host].non_voter for host in undoable)
-    return {"handing_over": changing[-1:] if can_lead else [], "undoable": undoable}
+    return {"handing_over": [restarting[-1]] if can_lead else [], "undoable": undoable}
+
+
+def _undoable(plan: Plan, restarting: t.Sequence[str]) -> list[str]:
+    """Return the servers that get the change of the last server before it."""
+    inspections = {host: plan.registered(host).inspection for host in plan.wanted if host in plan.play_hosts}
+    changing = [host for host in restarting if inspections[host].get("restart")]
+    if plan.check_mode or not changing or changing[-1] != restarting[-1]:
+        return []
+    if not all(inspections[host].get("change") for host in changing):
+        return []
+    last_change = inspections[changing[-1]]["change"]
+    changed_by_interrupted_run = []
+    for host, inspection in inspections.items():
+        if host not in restarting and not inspection.get("restart") and inspection.get("change") == last_change:
+            changed_by_interrupted_run.append(host)
+    return [*changed_by_interrupted_run, *changing[:-1]]
 
 
 def plan_rollback(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
@@ -49,18 +49,19 @@ def plan_rollback(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Pla
 
     Raise RaftError if the configuration is not the cause.
     """
-    error, stepping_down = str(plan.result["msg"]), plan.result["stepping_down"]
+    error = str(plan.result["msg"])
+    stepping_down = plan.result["stepping_down"]
     info = raft_info(run_module, probe=False)
     serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.
     came_back = stepping_down and "timed out" in error and not (info["sealed"] or info["not_answering"])
     if serves and not came_back:
         raise RaftError(error)
-    fault = (
+    message = (
         f"With the new configuration, no server is active or serves requests as the leader. So it was rolled back on "
         f"{', '.join(earlier['undoable'])}: correct the inventory, and run again. The error was: {error.rstrip('.')}"
     )
-    return {**kept(earlier), "undoing": earlier["undoable"], "fault": fault}
+    return {**kept(earlier), "undoing": earlier["undoable"], "fault": message}
 
 
 def plan_rollback_unless_denied(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

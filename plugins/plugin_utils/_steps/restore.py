@@ -12,9 +12,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice import LATEST
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    ClusterInfo,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
@@ -37,56 +35,64 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     The given token may belong to another cluster, or the restored data may not contain it. In that case the root token
     that is stored with the unseal keys is tried.
     """
-    variables, keys = plan.variables, plan.paths.keys
+    variables = plan.variables
+    keys = plan.paths.keys
     # The CA or the token may be missing. The tasks that need them report that.
-    now = raft_info(run_module, probe=False, tolerate=True)
-    kept = False
+    info = raft_info(run_module, probe=False, tolerate=True)
+    uses_root_token = False
     # Never bypass a policy that denies access.
-    if keys.apart and now.get("leader") and not now.get("token_known", True):
-        again = raft_info(run_module, probe=False, tolerate=True, token="", **_token_options(plan.api(kept=True)))
-        kept = bool(again.get("members"))
-        now = again if kept else now
-    knows, leader, others = (
-        bool(now.get("members")),
-        now.get("leader") or "",
-        variables.path("holdfast_restore_shares_file"),
-    )
-    api, resumed, backup = plan.api(kept), bool(others) and not knows, variables.flag("holdfast_backup", True)
+    if keys.apart and info.get("leader") and not info.get("token_known", True):
+        root_token = _token_options(plan.api(kept=True))
+        root_info = raft_info(run_module, probe=False, tolerate=True, token="", **root_token)
+        if root_info.get("members"):
+            uses_root_token = True
+            info = root_info
+    has_token = bool(info.get("members"))
+    leader = info.get("leader") or ""
+    snapshot_keys = variables.path("holdfast_restore_shares_file")
+    api = plan.api(uses_root_token)
+    resumed = bool(snapshot_keys) and not has_token
+    backup = variables.flag("holdfast_backup", True)
     can_save = not plan.check_mode or os.path.isdir(plan.paths.snapshots)
     directories = [plan.paths.snapshots] if backup or plan.in_database else []
-    if others:
+    if snapshot_keys:
         directories += [plan.paths.old_keys, os.path.dirname(keys.shares_file)]
-    token = {"token_file": others, "token_command": []} if resumed else _token_options(api)
+    token = {"token_file": snapshot_keys, "token_command": []} if resumed else _token_options(api)
+    source = earlier["source"] if "source" in earlier else _source(plan, run_module, info, token)
+    replaces_keys = False
+    if snapshot_keys and os.path.isfile(keys.shares_file):
+        replaces_keys = not same_content(snapshot_keys, keys.shares_file)
     return {
         "api": api,
-        "source": earlier["source"] if "source" in earlier else _source(plan, run_module, now, token),
-        "kept_token": kept,
-        "has_token": knows,
-        "own_token": knows and keys.apart and not kept,
-        "replaced_token": kept and bool(earlier.get("own_token")),
-        "lost_token": bool(earlier.get("has_token")) and bool(leader) and not knows,
+        "source": source,
+        "kept_token": uses_root_token,
+        "has_token": has_token,
+        "own_token": has_token and keys.apart and not uses_root_token,
+        "replaced_token": uses_root_token and bool(earlier.get("own_token")),
+        "lost_token": bool(earlier.get("has_token")) and bool(leader) and not has_token,
         "restored_file": snapshot_given(plan) or variables.path("holdfast_result_snapshot"),
         "snapshots": plan.paths.snapshots,
-        "other_shares": others,
-        "replaces_keys": bool(others)
-        and os.path.isfile(keys.shares_file)
-        and not same_content(others, keys.shares_file),
+        "other_shares": snapshot_keys,
+        "replaces_keys": replaces_keys,
         # An interrupted restore has already taken effect, so the cluster has the snapshot's keys and tokens.
         "resumed": resumed,
         "restore_token": token,
-        "unsealing": bool(others) and bool(now.get("sealed")) and not leader,
-        "forced": bool(others) or variables.flag("holdfast_force"),
+        "unsealing": bool(snapshot_keys) and bool(info.get("sealed")) and not leader,
+        "forced": bool(snapshot_keys) or variables.flag("holdfast_force"),
         "directories": [path for path in dict.fromkeys(directories) if path],
         "can_save": can_save,
         "backup": backup and can_save,
         "dump_backup_dir": plan.paths.snapshots if can_save else "",
-        "dump_api": {
-            # An empty database has no servers, and no CA yet.
-            "ca_cert": api["ca_cert"] if os.path.isfile(api["ca_cert"]) else "",
-            "shares_file": others or api["shares_file"],
-            "shares_command": [] if others else api["shares_command"],
-        },
+        "dump_api": _dump_options(api, snapshot_keys),
     }
+
+
+def _dump_options(api: Options, snapshot_keys: str) -> Options:
+    """Return the CA and the keys for raft_dump. An empty database has no servers, and no CA yet."""
+    ca_cert = api["ca_cert"] if os.path.isfile(api["ca_cert"]) else ""
+    if snapshot_keys:
+        return {"ca_cert": ca_cert, "shares_file": snapshot_keys, "shares_command": []}
+    return {"ca_cert": ca_cert, "shares_file": api["shares_file"], "shares_command": api["shares_command"]}
 
 
 def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options) -> SnapshotSource:
@@ -97,41 +103,38 @@ def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options
     The cluster counts as rebuilt only if it provably rejects the keys that were given for the snapshot. After a restore
     it accepts them, so a repeated run never turns to the snapshots of the empty cluster.
     """
-    wanted, others = plan.variables.text("holdfast_restore_from"), plan.variables.path("holdfast_restore_shares_file")
-    nodes = sorted((node for node in info.get("nodes", ()) if node["reachable"]), key=lambda node: node["is_leader"])
-    hosts = [
-        host
-        for node in nodes
-        for host, member in plan.members.items()
-        if member.url == node["url"] and host in plan.play_hosts
-    ]
+    snapshot = plan.variables.text("holdfast_restore_from")
+    snapshot_keys = plan.variables.path("holdfast_restore_shares_file")
+    nodes = [node for node in info.get("nodes", ()) if node["reachable"]]
+    nodes.sort(key=lambda node: node["is_leader"])
+    hosts = []
+    for node in nodes:
+        for host, member in plan.members.items():
+            if member.url == node["url"] and host in plan.play_hosts:
+                hosts.append(host)
     rebuilt = False
-    if wanted == LATEST and others:
-        keys = {"shares_file": others, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
+    if snapshot == LATEST and snapshot_keys:
+        keys = {"shares_file": snapshot_keys, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
         proofs = run_module(
             "raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys
         )
         rebuilt = not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
-    identity = next((node["cluster_id"] for node in reversed(nodes) if node["cluster_id"]), "")
-    return {"snapshot": wanted, "host": [*hosts, *plan.play_hosts][0], "cluster_id": identity, "rebuilt": rebuilt}
+    cluster_id = next((node["cluster_id"] for node in reversed(nodes) if node["cluster_id"]), "")
+    return {"snapshot": snapshot, "host": [*hosts, *plan.play_hosts][0], "cluster_id": cluster_id, "rebuilt": rebuilt}
 
 
-def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return the plan entries that follow from a snapshot restore: its backup file, and the file in which to save the
-    replaced unseal keys.
+def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return a restore's backup file, and the file in which to save the replaced unseal keys.
 
-    This contacts no server, because nothing may fail between the restore and the storing of the keys that are now
-    valid.
+    This contacts no server, because nothing may fail between the restore and the storing of the valid keys.
     """
     result = plan.result
     backup_file = result.get("backup_file") or ""
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
-    named_after_backup = backup_file and not earlier["resumed"]
-    stem = (
-        os.path.basename(backup_file)
-        if named_after_backup
-        else time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime())
-    )
+    if backup_file and not earlier["resumed"]:
+        stem = os.path.basename(backup_file)
+    else:
+        stem = time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime())
     return {
         "backup_file": backup_file,
         "old_keys_file": f"{plan.paths.old_keys}/{stem}.keys.json",
@@ -140,28 +143,30 @@ def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleRe
     }
 
 
-def repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the repair of the followers that the restore in `result` has left behind.
 
     Raise RaftError if the operator has to do it.
     """
-    hosts = {member.url: host for host, member in plan.members.items()}
-    reopened, emptied = ([hosts.get(url, "") for url in plan.result.get(name, ())] for name in ("restart", "rejoin"))
+    host_of = {member.url: host for host, member in plan.members.items()}
+    reopened = [host_of.get(url, "") for url in plan.result.get("restart", ())]
+    emptied = [host_of.get(url, "") for url in plan.result.get("rejoin", ())]
     reports = {host: plan.registered(host).host_info for host in plan.play_hosts}
     usable = [host for host, report in reports.items() if report.get("pid") and report.get("has_data")]
-    fault = f"{plan.result['msg']}. The snapshot's keys are valid, and are now stored as the cluster's"
+    error = f"{plan.result['msg']}. The snapshot's keys are valid, and are now stored as the cluster's"
     if not reopened and not emptied:
-        raise RaftError(failure.with_logs(plan, fault, plan.play_hosts))
+        raise RaftError(failure.with_logs(plan, error, plan.play_hosts))
     if not set(reopened + emptied) <= set(usable):
         raise RaftError(
-            f"{fault}. The playbook does this by itself if it can log in to those hosts, and finds their servers"
+            f"{error}. The playbook does this by itself if it can log in to those hosts, and finds their servers"
         )
-    found, ids = restore(plan, run_module, earlier), node_ids(plan, lambda registered: registered.host_info)
-    others = [url for url in found["api"]["url"] if hosts[url] not in emptied]
+    restore_plan = restore(plan, run_module, earlier)
+    ids = node_ids(plan, lambda registered: registered.host_info)
+    member_urls = [url for url in restore_plan["api"]["url"] if host_of[url] not in emptied]
     return {
-        **found,
-        **rejoin(plan, ids, emptied, plan.result["leader"], found["api"]),
-        "api": {**found["api"], "url": others},
+        **restore_plan,
+        **rejoin(plan, ids, emptied, plan.result["leader"], restore_plan["api"]),
+        "api": {**restore_plan["api"], "url": member_urls},
         "rejoining": reopened + emptied,
         "reopened": reopened,
         "leaving": [ids[host] for host in emptied],
@@ -178,9 +183,7 @@ def node_ids(plan: Plan, result_of: t.Callable[[Registered], t.Mapping[str, t.An
 
 
 def rejoin(plan: Plan, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> PlanResult:
-    """Return the entries with which steps/rejoin.yml empties `hosts`, and lets them join the server at the address
-    `leader`.
-    """
+    """Return the entries with which steps/rejoin.yml empties `hosts`, and joins them to the address `leader`."""
     return {
         **plan.named(ids),
         "api": api,

@@ -28,10 +28,10 @@ def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> P
 # Every playbook has these steps.
 SHARED_STEPS: dict[str, Step[Plan]] = {
     "read": _add_nothing,
-    "check_ports": ports.verdict,
+    "check_ports": ports.check_ports,
     "report_rollback_snapshot": version_change.report_rollback_snapshot,
     "show": show.show,
-    "find_logs": failure.hosts,
+    "find_logs": failure.find_logs,
     "fail": failure.fail,
 }
 # The step names up to version 0.4.0. Each means the first of its new names that the playbook has, or else does nothing.

@@ -23,9 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding i
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    ClusterInfo,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
@@ -53,35 +51,28 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     an exception, since their API does not reveal a full disk. A host that has not responded would only cause another
     wait.
     """
-    patient = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
+    has_own_timeout = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
     stored = _keys_without_prompt(plan)
     keys = {"shares_file": stored.shares or None, **_seal_key_options(stored)}
-    info = _read(plan, run_module, status_timeout=None if patient else STATUS_TIMEOUT_S, **keys)
-    known: PlanResult = {"info": info, "settled": True}
+    info = _read(plan, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, **keys)
+    entries: PlanResult = {"info": info, "settled": True}
     if proofs := info.get("stored_keys"):
-        known["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
-        known["unproven_keys"] = key_summary.unproven(stored, proofs)
+        entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
+        entries["unproven_keys"] = key_summary.unproven(stored, proofs)
     if plan.seal_key and not stored.seal_key:
-        known["unproven_keys"] = [
-            *known.get("unproven_keys", ()),
+        entries["unproven_keys"] = [
+            *entries.get("unproven_keys", ()),
             f"the seal key: {plan.seal_key} is not on this controller",
         ]
-    evidence = gather(plan, info, {**plan.described(), **known})
-    unexplained = [
-        problem
-        for problem in summary.problems(diagnose(evidence))
-        if problem.rule not in ("unreachable", "snapshot_overdue")
-    ]
+    evidence = gather(plan, info, {**plan.described(), **entries})
+    problems = summary.problems(diagnose(evidence))
+    is_unexplained = any(problem.rule not in ("unreachable", "snapshot_overdue") for problem in problems)
+    needs_hosts = is_unexplained or evidence.product != HOLDFAST.name
     exists = summary.is_built(info, _run_facts(plan, plan.described(), has_shell=False))
-    wanted = (
-        exists
-        and (unexplained or evidence.product != HOLDFAST.name)
-        and plan.variables.flag("holdfast_status_hosts", True)
-    )
-    return {
-        **known,
-        "inspecting": [server.name for server in evidence.servers if wanted and server.probe.port != "silent"],
-    }
+    entries["inspecting"] = []
+    if exists and needs_hosts and plan.variables.flag("holdfast_status_hosts", True):
+        entries["inspecting"] = [server.name for server in evidence.servers if server.probe.port != "silent"]
+    return entries
 
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -89,10 +80,11 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier, read_metrics=False)
     # After a removal, the shell file may name a host that has left.
     writes_shell = plan.playbook.builds or (plan.playbook.removes_servers and os.path.isfile(plan.paths.environment))
-    evidence, commands = gather(plan, info, earlier), _commands(plan, earlier)
+    evidence = gather(plan, info, earlier)
+    commands = _commands(plan, earlier)
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
-    keys, key_fault = report_keys(plan, run_module, info)
+    keys, key_error = report_keys(plan, run_module, info)
     run = _run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
     unchecked = []
     if plan.playbook.diagnoses:
@@ -107,27 +99,33 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
         run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program
     )
     findings = diagnose(evidence) if summary.is_built(info, run) else []
-    problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)
+    problems = summary.problems(findings)
+    next_steps = summary.next_steps(info, run, findings, commands)
     if plan.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
-        following = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
-    said = summary.lines(info, run, evidence, findings) + (["next:", *following] if following else [])
+        next_steps = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
+    lines = summary.lines(info, run, evidence, findings)
+    if next_steps:
+        lines += ["next:", *next_steps]
     # The YAML result format folds long list items, which would break the commands. A single string is left intact.
-    as_yaml = (
-        constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default") == "yaml"
-    )
-    advice = f". Next: {following[0]}" if following else ""
-    return {
-        "said": "\n".join(said) if as_yaml else said,
+    result_format = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default")
+    result: ModuleResult = {
+        "said": "\n".join(lines) if result_format == "yaml" else lines,
         "findings": [finding.as_dict(commands) for finding in findings],
-        "fault": f"cluster {plan.name}: {'; '.join(problem.cause for problem in problems)}{advice}" if problems else "",
-        "key_fault": key_fault,
+        "fault": "",
+        "key_fault": key_error,
         "shell": shell,
         "shell_file": plan.paths.environment,
-        **({"ansible_stats": _workflow_stats(info)} if info["initialized"] else {}),
     }
+    if problems:
+        causes = "; ".join(problem.cause for problem in problems)
+        advice = f". Next: {next_steps[0]}" if next_steps else ""
+        result["fault"] = f"cluster {plan.name}: {causes}{advice}"
+    if info["initialized"]:
+        result["ansible_stats"] = _workflow_stats(info)
+    return result
 
 
-def unsealed(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def wait_for_leader(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Wait for an active server, if a quorum is unsealed. No token is sent, because a key holder has none."""
     _serving(plan, run_module, earlier, probe=False, status_timeout=STATUS_TIMEOUT_S, **NO_TOKEN)
     return {}
@@ -166,20 +164,26 @@ def _commands(plan: Plan, earlier: PlanResult) -> Shell:
 
 def _stored_keys(plan: Plan) -> key_summary.StoredKeys:
     paths = plan.paths
-    ca_key = f"{paths.certificates.directory}/ca.key"
+    has_shares = paths.keys.shares_command or os.path.isfile(paths.keys.shares_file)
+    old_key_files = glob.glob(f"{glob.escape(paths.old_keys)}/*")
     return key_summary.StoredKeys(
-        shares=paths.keys.place if paths.keys.shares_command or os.path.isfile(paths.keys.shares_file) else "",
-        seal_key=plan.seal_key if os.path.isfile(plan.seal_key) else "",
-        previous_seal_key=plan.previous_seal_key if os.path.isfile(plan.previous_seal_key) else "",
-        unused_seal_key=paths.seal_key if not plan.seal_key and os.path.isfile(paths.seal_key) else "",
-        ca_key=ca_key if os.path.isfile(ca_key) else "",
-        old_keys=paths.old_keys if glob.glob(f"{glob.escape(paths.old_keys)}/*") else "",
+        shares=paths.keys.place if has_shares else "",
+        seal_key=_existing_file(plan.seal_key),
+        previous_seal_key=_existing_file(plan.previous_seal_key),
+        unused_seal_key="" if plan.seal_key else _existing_file(paths.seal_key),
+        ca_key=_existing_file(f"{paths.certificates.directory}/ca.key"),
+        old_keys=paths.old_keys if old_key_files else "",
     )
+
+
+def _existing_file(path: str) -> str:
+    return path if os.path.isfile(path) else ""
 
 
 def _keys_without_prompt(plan: Plan) -> key_summary.StoredKeys:
     """Return the stored keys, without unseal keys that need a command or GnuPG. Those may prompt, or log the access."""
-    stored, readable = _stored_keys(plan), False
+    stored = _stored_keys(plan)
+    readable = False
     if stored.shares and not plan.paths.keys.shares_command:
         with contextlib.suppress(KeyStoreError):
             readable = not pgp.is_message(from_file(stored.shares))
@@ -202,8 +206,8 @@ def report_keys(plan: Plan, run_module: RunModule, info: ClusterInfo) -> tuple[l
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
     if any(node["is_leader"] for node in info["nodes"]) and plan.paths.certificates.known:
         proofs = run_module("raft_keys_info", tolerate=True, **_seal_key_options(stored))
-    verdict, fault = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
-    return [*verdict, *lines], fault
+    verdict, error = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
+    return [*verdict, *lines], error
 
 
 def _read(plan: Plan, run_module: RunModule, **options: t.Any) -> ClusterInfo:
@@ -257,8 +261,13 @@ def _client(plan: Plan, product: Product) -> str:
 
     For holdfast, bao and vault also serve.
     """
-    names = [kind.program for kind in KINDS.values()] if product == HOLDFAST else [product.program]
-    return product.program if os.path.isfile(_program(plan, product)) else next(filter(shutil.which, names), "")
+    if os.path.isfile(_program(plan, product)):
+        return product.program
+    clients = KINDS.values() if product == HOLDFAST else [product]
+    for client in clients:
+        if shutil.which(client.program):
+            return client.program
+    return ""
 
 
 def _program(plan: Plan, product: Product) -> str:
@@ -273,7 +282,9 @@ def _shell(plan: Plan, earlier: PlanResult, product: Product) -> str:
     texts = [render(api)]
     if not api["token_file"] and not api["token_command"]:  # This run has its own token, maybe from that very file.
         texts.append(render({**api, "token_file": api["shares_file"], "token_command": api["shares_command"]}))
-    return "" if any(shell_file.is_current(plan.paths.environment, text) for text in texts) else texts[0]
+    if any(shell_file.is_current(plan.paths.environment, text) for text in texts):
+        return ""
+    return texts[0]
 
 
 def _workflow_stats(info: ClusterInfo) -> ModuleResult:

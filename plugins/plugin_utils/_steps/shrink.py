@@ -11,9 +11,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
-from ansible_collections.holdfast.raft.plugins.module_utils._results import (
-    ClusterInfo,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import from_mapping
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
@@ -31,44 +29,44 @@ def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanR
 
 def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan the removal. Raise RaftError if it might remove a different member than intended."""
-    everybody = [vars(member) for member in plan.servers(plan.groups[plan.group]).values()]
-    going = plan.servers(host for host in plan.leavers if host not in plan.wanted)
-    asked = [member["url"] for member in everybody]
-    info = raft_info(run_module, probe=False, url=asked)
+    leavers = plan.servers(host for host in plan.leavers if host not in plan.wanted)
+    urls = [member.url for member in plan.servers(plan.groups[plan.group]).values()]
+    info = raft_info(run_module, probe=False, url=urls)
     if not info["members"]:
         raise RaftError(f"The membership cannot be read: {info['membership_error']}")
-    found = leaving(info, map(vars, plan.members.values()), map(vars, going.values()), only=bool(plan.removed))
-    if found.problem:
+    removals = leaving(info, map(vars, plan.members.values()), map(vars, leavers.values()), only=bool(plan.removed))
+    if removals.problem:
         raise RaftError(
-            f"{found.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the cluster"
+            f"{removals.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the "
+            "cluster"
         )
-    if len(found.stay) < 2 and len(info["members"]) > 2 and plan.variables.text("holdfast_confirm") != plan.name:
+    if len(removals.stay) < 2 and len(info["members"]) > 2 and plan.variables.text("holdfast_confirm") != plan.name:
         raise RaftError(
-            f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(found.stay)} would be "
+            f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(removals.stay)} would be "
             "left, so that one lost disk would cost all data. Nothing was changed; to confirm, set "
             f"holdfast_confirm={plan.name}"
         )
     wipes = plan.variables.flag("holdfast_wipe", True)
-    warnings = _not_wiped(plan, info, found, list(going) if wipes else [])
+    wiped = list(leavers) if wipes else []
+    warnings = _not_wiped(plan, info, removals, wiped)
     # OpenBao does not seal a removed server, but its service may be stopped next.
-    if found.answering and not (plan.service and wipes):
+    if removals.answering and not (plan.service and wipes):
         warnings.append(
-            f"{', '.join(found.answering)}: no longer in the cluster, and goes on answering from its old data. Stop "
+            f"{', '.join(removals.answering)}: no longer in the cluster, and goes on answering from its old data. Stop "
             "it, or seal it with the module raft_seal"
         )
-    staying = [member["node_id"] for member in info["members"] if member["node_id"] not in found.leave]
+    staying = [member["node_id"] for member in info["members"] if member["node_id"] not in removals.leave]
     # A wanted server may be in the middle of its join.
-    rules = firewall.removal(
-        plan, [*plan.wanted, *going], [*staying, *(member.node_id for member in plan.members.values())]
-    )
+    staying += [member.node_id for member in plan.members.values()]
+    rules = firewall.removal(plan, [*plan.wanted, *leavers], staying)
     return {
-        "asked": asked,
+        "asked": urls,
         "firewall": rules,
         "pruning": [host for host in plan.wanted if host in rules["node_ids"]],
         "removed": plan.removed,
-        "leaving": list(found.leave),
-        "wiped": list(going) if wipes else [],
-        "left_behind": {host: left_behind(host, plan) for host in going},
+        "leaving": list(removals.leave),
+        "wiped": wiped,
+        "left_behind": {host: left_behind(host, plan) for host in leavers},
         "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
         "still_listed": _still_listed(plan),
     }
@@ -77,36 +75,31 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
 def _still_listed(plan: Plan) -> str:
     """Return a warning if removed hosts are still in the group, or an empty string."""
     hosts = ", ".join(host for host in plan.removed if host in plan.groups[plan.group])
+    if not hosts:
+        return ""
     otherwise = "the playbook status reports it as a problem" if plan.service else "the next build lets it join again"
-    return (
-        f"{hosts}: still in the inventory group {plan.group}. Take it out of the group, or {otherwise}."
-        if hosts
-        else ""
-    )
+    return f"{hosts}: still in the inventory group {plan.group}. Take it out of the group, or {otherwise}."
 
 
-def _not_wiped(plan: Plan, info: ClusterInfo, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
-    """Return a warning for each member that is removed from the cluster, but whose server this run does not stop or
-    wipe.
-    """
-    hosts = {node_id: host for host, node_id in found.called.items()}
+def _not_wiped(plan: Plan, info: ClusterInfo, removals: removal.RemovalPlan, wiped: list[str]) -> list[str]:
+    """Return a warning for each removed member whose server this run does not stop or wipe."""
+    hosts = {node_id: host for host, node_id in removals.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
-    left = (
-        "its service was not stopped"
-        if plan.service
-        else "it was not stopped or wiped, and still has its data and any seal key"
-    )
+    if plan.service:
+        consequence = "its service was not stopped"
+    else:
+        consequence = "it was not stopped or wiped, and still has its data and any seal key"
     warnings = []
-    for node_id in found.leave:
+    for node_id in removals.leave:
         if node_id not in hosts:
             warnings.append(
-                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not in the inventory, so {left}. To "
-                "finish, put its host into the group holdfast_retired and run this playbook again"
+                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not in the inventory, so {consequence}. "
+                "To finish, put its host into the group holdfast_retired and run this playbook again"
             )
         elif hosts[node_id] not in wiped:
             warnings.append(
-                f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {left}. To finish, run this "
-                f"playbook again with holdfast_remove={hosts[node_id]} and without holdfast_wipe"
+                f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {consequence}. To finish, run "
+                f"this playbook again with holdfast_remove={hosts[node_id]} and without holdfast_wipe"
             )
     return warnings
 
@@ -118,36 +111,40 @@ def leaving(info: ClusterInfo, wanted: Members, going: Members, only: bool = Fal
     """
     servers = [from_mapping(Server, row) for row in info["members"]]
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
-    named = [
-        [removal.Host(*(member[name] for name in removal.Host._fields)) for member in members]
-        for members in (wanted, going)
-    ]
-    return removal.leaving(ClusterView(tuple(servers)), nodes, named[0], named[1], only)
+    return removal.leaving(ClusterView(tuple(servers)), nodes, _removal_hosts(wanted), _removal_hosts(going), only)
+
+
+def _removal_hosts(members: Members) -> list[removal.Host]:
+    hosts = []
+    for member in members:
+        fields = {name: member[name] for name in removal.Host._fields}
+        hosts.append(removal.Host(**fields))
+    return hosts
 
 
 def left_behind(host: str, plan: Plan) -> str:
     """Return the warning for a removed host that is unreachable: what remains on it, and how to remove that later."""
     values: Variables = plan.hostvars[host]
-    gone = f"{host} is no longer a member of the cluster {plan.name}, but it cannot be reached, so"
+    cause = f"{host} is no longer a member of the cluster {plan.name}, but it cannot be reached, so"
     if service := plan.service_of(host):
         return (
-            f"{gone} its service {service} was not stopped. When it comes back, run there: systemctl disable --now "
+            f"{cause} its service {service} was not stopped. When it comes back, run there: systemctl disable --now "
             f"{service}"
         )
-    again = (
+    remedy = (
         f"When it comes back, run this playbook again with holdfast_remove={host}, or with the host in the group "
         "holdfast_retired: that wipes it."
     )
     if plan.release:
         return (
-            f"{gone} nothing was removed from it: its data, configuration, TLS key and service are still there. {again}"
+            f"{cause} nothing was removed from it: its data, configuration, TLS key and service are still there. "
+            f"{remedy}"
         )
     instance = values.get("holdfast_node_instance") or "default"
-    data, configuration = (
-        f"{values.get(f'holdfast_node_{name}_dir') or place}/{instance}"
-        for name, place in (("data", "/var/lib/holdfast"), ("config", "/etc/holdfast"))
-    )
+    data_dir = values.get("holdfast_node_data_dir") or "/var/lib/holdfast"
+    config_dir = values.get("holdfast_node_config_dir") or "/etc/holdfast"
+    unit = "holdfast" if instance == "default" else f"holdfast-{instance}"
     return (
-        f"{gone} nothing was removed from it: its data ({data}), configuration and TLS key ({configuration}) and "
-        f"service ({'holdfast' if instance == 'default' else f'holdfast-{instance}'}) are still there. {again}"
+        f"{cause} nothing was removed from it: its data ({data_dir}/{instance}), configuration and TLS key "
+        f"({config_dir}/{instance}) and service ({unit}) are still there. {remedy}"
     )

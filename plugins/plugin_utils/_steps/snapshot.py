@@ -65,16 +65,15 @@ def _ending(plan: Plan) -> str:
     return "dump" if plan.in_database else "snap"
 
 
-def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return a line that describes the saved snapshot (`summary`, empty in check mode), and the older snapshots to
-    delete (`surplus`).
-    """
-    saved, said = plan.result, ""
+def report_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Describe the saved snapshot (`summary`, empty in check mode), and list the older ones to delete (`surplus`)."""
+    saved = plan.result
+    summary = ""
     if "index" in saved:
-        said = f"{earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
+        summary = f"{earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
     elif "entries" in saved:
-        said = f"{earlier['snapshot_file']}: {saved['entries']} entries"
-    return {"summary": said, "surplus": _surplus(earlier["older"])}
+        summary = f"{earlier['snapshot_file']}: {saved['entries']} entries"
+    return {"summary": summary, "surplus": _surplus(earlier["older"])}
 
 
 def _surplus(retention: Retention) -> list[str]:
@@ -82,11 +81,15 @@ def _surplus(retention: Retention) -> list[str]:
 
     Only names that this playbook generates for this cluster count, and these sort by time. All other files stay.
     """
-    stem, ending, keep = retention["stem"], retention["ending"], retention["keep"]
-    directory, begin = os.path.split(stem)  # The cluster's name may contain a slash.
-    ours = re.compile(rf"{re.escape(begin)}-\d{{8}}T\d{{6}}Z\.{ending}")
-    found = sorted(name for name in os.listdir(directory) if ours.fullmatch(name)) if os.path.isdir(directory) else []
-    latest = f"{begin}-{time.strftime(TIME_FORMAT, time.gmtime(time.time() + CLOCK_TOLERANCE_S))}"
-    # A name from the future would displace the snapshot that was just saved.
-    found = [name for name in found if name < latest]
-    return [f"{directory}/{name}" for name in found[:-keep]] if keep > 0 else []
+    directory, prefix = os.path.split(retention["stem"])  # The cluster's name may contain a slash.
+    keep = retention["keep"]
+    if keep <= 0 or not os.path.isdir(directory):
+        return []
+    generated_name = re.compile(rf"{re.escape(prefix)}-\d{{8}}T\d{{6}}Z\.{retention['ending']}")
+    latest_time = time.strftime(TIME_FORMAT, time.gmtime(time.time() + CLOCK_TOLERANCE_S))
+    snapshots = []
+    for name in sorted(os.listdir(directory)):
+        # A name from the future would displace the snapshot that was just saved.
+        if generated_name.fullmatch(name) and name < f"{prefix}-{latest_time}":
+            snapshots.append(f"{directory}/{name}")
+    return snapshots[:-keep]

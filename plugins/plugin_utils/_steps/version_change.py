@@ -31,9 +31,11 @@ class VersionChange(t.NamedTuple):
 
     def describe(self) -> str:
         """Return both versions, such as `0.3.0 -> 0.4.0`. If they are equal, name the builds."""
-        old, new = _versions(self.old_builds), _versions(self.new_builds)
+        old = _versions(self.old_builds)
+        new = _versions(self.new_builds)
         if old == new:
-            old, new = sorted(self.old_builds), sorted(self.new_builds)
+            old = sorted(self.old_builds)
+            new = sorted(self.new_builds)
         return f"{', '.join(old)} -> {', '.join(new)}"
 
 

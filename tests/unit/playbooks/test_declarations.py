@@ -84,8 +84,8 @@ def test_unknown_names_are_refused():
 
 
 def test_released_step_names_keep_their_meaning():
-    assert runner.find_step(PLAYBOOKS["restore"], "verify") is restore.repair
-    assert runner.find_step(PLAYBOOKS["recover_quorum"], "end") is recover_quorum.confirm
+    assert runner.find_step(PLAYBOOKS["restore"], "verify") is restore.plan_repair
+    assert runner.find_step(PLAYBOOKS["recover_quorum"], "end") is recover_quorum.check_members
     assert runner.find_step(PLAYBOOKS["seal"], "end")(None, None, {}) == {}
     declared = {step for playbook in PLAYBOOKS.values() for step in (*playbook.steps, *runner.SHARED_STEPS)}
     assert {step for steps in runner.RELEASED_STEPS.values() for step in steps} <= declared

@@ -55,7 +55,11 @@ class Home:
 
     def clean(self, **variables):
         return self.run(
-            "clean", "end", Servers(raft_info={"nodes": []}), {"key_user_urls": URLS, "keeps": False}, **variables
+            "clean",
+            "list_controller_files",
+            Servers(raft_info={"nodes": []}),
+            {"key_user_urls": URLS, "keeps": False},
+            **variables,
         )
 
 
@@ -81,7 +85,7 @@ def test_clean_asks_every_server_that_the_keys_were_made_for(home, owners, needi
     found = home.run("clean", "plan", earlier={"all_hosts": []})  # Without the CA, no server gets the token.
     assert (found["key_user_urls"], found["keeps"], found["shares_file"]) == (needing, needing == URLS, keys)
     servers = Servers(raft_info={"nodes": []})
-    home.run("clean", "end", servers, found)
+    home.run("clean", "list_controller_files", servers, found)
     assert [(options["url"], options["token"], options["token_file"]) for _module, options in servers.asked] == [
         (needing, "", "")
     ]
@@ -97,7 +101,9 @@ def test_clean_deletes_only_the_clusters_own_files(home):
     own = [*KEYS, "secrets/init.json.pending", "secrets/init.json.lock", "env", "out-of-service"]
     home.add(*own, "shares/ada", "migration/record.json", "secrets/notes", "old-keys/a.keys.json", "snapshots/notes")
     assert sorted(home.relative(home.clean()["files"])) == sorted([*own, "shares", "migration"])
-    assert home.run("clean", "end", earlier={"key_user_urls": URLS, "keeps": False}, check_mode=True)["files"]
+    assert home.run("clean", "list_controller_files", earlier={"key_user_urls": URLS, "keeps": False}, check_mode=True)[
+        "files"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -136,7 +142,9 @@ def test_clean_deletes_the_certificates_of_removed_servers_only(home):
 
 def test_decommission_saves_every_key_of_the_last_snapshot(home):
     def keys(**variables):
-        return home.run("decommission", "end", earlier={"snapshot_file": "/snapshots/last.snap"}, **variables)
+        return home.run(
+            "decommission", "list_snapshot_keys", earlier={"snapshot_file": "/snapshots/last.snap"}, **variables
+        )
 
     assert keys()["saved"] == []
     with pytest.raises(RaftError, match="last snapshot could not be restored"):
@@ -224,7 +232,7 @@ def test_a_rekey_fails_with_wrong_keys_and_names_everything_to_keep(home):
     home.add(*KEYS, "pki/ca.pem")
     servers = Servers(raft_info=running(), raft_keys_info={**PROOFS, "shares": WRONG})
     result = {"former_shares_file": "/old.json", "share_files": ["/ada"]}
-    found = home.run("rekey", "end", servers, {"rotating": ["n1"]}, result=result, **STATIC)
+    found = home.run("rekey", "prove_keys", servers, {"rotating": ["n1"]}, result=result, **STATIC)
     assert "does not accept" in found["key_fault"]
     assert ("back it up now" in found["summary"][1], "/ada" in found["summary"][2]) == (True, True)
 

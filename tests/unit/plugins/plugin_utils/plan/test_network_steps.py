@@ -87,7 +87,7 @@ def verdict(
         f"https://{at}": {"reason": why, "source": "192.0.2.13"} for at, why in failures.items()
     }
     try:
-        found = ports.verdict(plan(hosts=hosts, **given), Servers(), built(hosts, {"joining": ["n3"]}, **given))
+        found = ports.check_ports(plan(hosts=hosts, **given), Servers(), built(hosts, {"joining": ["n3"]}, **given))
     except RaftError as exc:
         return f"error: {exc}"
     return "".join(f"warning: {text}" for text in found["warnings"])
@@ -140,4 +140,4 @@ def test_the_controller_is_checked_once_the_rules_exist(monkeypatch: pytest.Monk
     with pytest.raises(
         RaftError, match=r"controller cannot reach https://n3:8200 of n3 \(timed out\); only firewall rules"
     ):
-        ports.verdict(plan(hosts=hosts), Servers(), built(hosts, {}))
+        ports.check_ports(plan(hosts=hosts), Servers(), built(hosts, {}))

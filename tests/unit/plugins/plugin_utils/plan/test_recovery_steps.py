@@ -89,7 +89,7 @@ class Recovery:
             values["_hf_stopped"] = reports.get(name, {"skipped": True})
         return self.run("plan")
 
-    def verify(self, members, sealed=(), new=(), foreign=(), name="verify"):
+    def verify(self, members, sealed=(), new=(), foreign=(), name="plan_joins"):
         self.result = {**plan(hosts=self.hosts, **self.variables).described(), **self.result}
         nodes = [
             status(
@@ -464,7 +464,7 @@ def test_the_end_confirms_the_members_and_their_addresses(members, answering, er
     for host, reached in answering.items():
         run.hosts[host]["_hf_started"] = data(members=voters(*members), answering=reached)
     with pytest.raises(RaftError, match=error) if error else contextlib.nullcontext():
-        run.verify(voters(*members), name="end")
+        run.verify(voters(*members), name="check_members")
 
 
 @pytest.mark.parametrize("check_mode", [False, True])

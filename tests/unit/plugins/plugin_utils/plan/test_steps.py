@@ -208,7 +208,7 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
     )
     found = clean.clean(plan("clean", **given), run_module, {"all_hosts": ["n1", "n2", "n3"]})
     assert found["keeps"] == keeps
-    left = clean.controller_files(plan("clean", **given), run_module, found)
+    left = clean.list_controller_files(plan("clean", **given), run_module, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
     assert ("They were left there" in left.get("kept", "")) == keeps
 
@@ -218,7 +218,7 @@ def test_keys_that_a_server_still_needs_are_kept() -> None:
         raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]}
     )
     with pytest.raises(RaftError, match="https://n3:8200: an initialised server still responds there"):
-        clean.controller_files(plan("clean"), needing, {"key_user_urls": URLS, "keeps": False, "owners": []})
+        clean.list_controller_files(plan("clean"), needing, {"key_user_urls": URLS, "keeps": False, "owners": []})
 
 
 def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> None:
@@ -228,7 +228,7 @@ def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> 
     named = plan("snapshot", holdfast_cluster_name="a", holdfast_snapshot_dir=str(tmp_path), holdfast_snapshot_keep="1")
     found = snapshot.snapshot(named, Servers(raft_info={"nodes": [{"cluster_id": "12345678-90ab"}]}), {})
     assert found["snapshot_file"].startswith(f"{tmp_path}/a-12345678-2")
-    assert snapshot.outcome(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
+    assert snapshot.report_snapshot(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
     silent = snapshot.snapshot(named, Servers(raft_info={"failed": True}), {})
     assert silent["older"]["keep"] == 0, "whose they are is not known"
 
@@ -301,7 +301,7 @@ def test_audit_devices_are_enabled_through_the_api_only_where_needed(
 def test_replaced_keys_are_named_after_the_backup_that_they_open(
     result: dict[str, t.Any], resumed: bool, name: str
 ) -> None:
-    found = restore.outcome(plan("restore", result=result), Servers(), {"resumed": resumed})
+    found = restore.report_restore(plan("restore", result=result), Servers(), {"resumed": resumed})
     assert re.fullmatch(rf".*/old-keys/{name}\.keys\.json", found["old_keys_file"])
 
 
@@ -337,7 +337,10 @@ def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled
 )
 def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
     earlier = {"snapshot_file": "/s/a", "older": {"stem": "/s/prod", "ending": "snap", "keep": 0}}
-    assert snapshot.outcome(plan("snapshot", result=result), Servers(), earlier) == {"summary": said, "surplus": []}
+    assert snapshot.report_snapshot(plan("snapshot", result=result), Servers(), earlier) == {
+        "summary": said,
+        "surplus": [],
+    }
 
 
 @pytest.mark.parametrize(
@@ -346,7 +349,7 @@ def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
 )
 def test_key_holders_are_told_where_their_keys_are(files: list[str], advice: str) -> None:
     earlier = {"first": URLS[0], "new_cluster": {"secret_threshold": 3}}
-    said = build.key_holder_steps(plan(result={"share_files": files}), Servers(), earlier)["summary"]
+    said = build.instruct_key_holders(plan(result={"share_files": files}), Servers(), earlier)["summary"]
     assert f"{URLS[0]} is sealed: 0 of 3 shares. Give each key holder {advice}" in said
 
 
@@ -354,7 +357,7 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
     def unreachable(*_module: str, **_options: t.Any) -> ModuleResult:
         raise RaftError("no CA")
 
-    found = rekey.outcome(plan("rekey", result={"former_shares_file": "/old.json"}), unreachable, {"rotating": []})
+    found = rekey.prove_keys(plan("rekey", result={"former_shares_file": "/old.json"}), unreachable, {"rotating": []})
     assert "The old ones are in /old.json" in found["summary"][0]
     assert found["key_fault"] == "no CA"
 
@@ -549,4 +552,4 @@ def test_a_snapshot_from_the_future_does_not_displace_the_new_one(tmp_path: path
     for file in files:
         file.touch()
     earlier = {"older": {"stem": f"{tmp_path}/prod", "ending": "snap", "keep": 1}}
-    assert snapshot.outcome(plan("snapshot"), Servers(), earlier)["surplus"] == [str(old)]
+    assert snapshot.report_snapshot(plan("snapshot"), Servers(), earlier)["surplus"] == [str(old)]
