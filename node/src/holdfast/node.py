@@ -67,8 +67,9 @@ class Node:
         self._audit = AuditReloader()
 
     async def start(self) -> None:
-        """Start all components. On an error, stop them again and raise it, typically NodeError, TlsError or
-        ListenError.
+        """Start all components.
+
+        On an error, stop them again and raise it, typically NodeError, TlsError or ListenError.
         """
         for listener in self.config.listeners:
             if not listener.tls_disable:

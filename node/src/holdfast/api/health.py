@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The handler for `sys/health`, which reports the server's state to load balancers as an HTTP status (reference/api.md:
-Status).
+"""The handler for `sys/health`, which reports the server's state to load balancers as an HTTP status.
+
+The manual has the details (reference/api.md: Status).
 """
 
 from __future__ import annotations

@@ -129,8 +129,9 @@ class Writer:
             self._done(loop, batch, sent.failures)
 
     def _overdue(self, batch: list[_Job]) -> None:
-        """Fail all pending audit log writes after a timeout, and reject new ones until the writer thread finishes its
-        batch.
+        """Fail all pending audit log writes after a timeout.
+
+        New ones are rejected until the writer thread finishes its batch.
         """
         self._stuck = f"a write to the audit device has not finished within {WRITE_TIMEOUT_S:g} s"
         for _, _, written in (*batch, *self._waiting):

@@ -22,8 +22,9 @@ def _unmapped(text: str) -> str:
 
 @lru_cache(maxsize=4096)
 def _network(text: str) -> IPv4Network | IPv6Network | None:
-    """Parse a network. Return None for anything else, such as a socket path in OpenBao's data, which matches no
-    address.
+    """Parse a network, or return None for anything else.
+
+    For example, OpenBao's data may have a socket path, which matches no address.
     """
     try:
         return ip_network(_unmapped(text.strip()), strict=False)
@@ -80,8 +81,9 @@ def holds(networks: Iterable[str], address: str) -> bool:
 
 
 def plain(address: str) -> str:
-    """Return `address` without its IPv6 zone, and with an IPv4-mapped address from a dual-stack socket converted to
-    IPv4.
+    """Return `address` without its IPv6 zone.
+
+    An IPv4-mapped address from a dual-stack socket is converted to IPv4.
     """
     address = address.partition("%")[0]
     return address.removeprefix("::ffff:") if "." in address else address

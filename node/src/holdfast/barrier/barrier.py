@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The encryption barrier: layers above it see plaintext, and storage sees ciphertext (reference/formats.md:
-Barrier).
+"""The encryption barrier: layers above it see plaintext, and storage sees ciphertext.
+
+The manual has the details (reference/formats.md: Barrier).
 """
 
 from __future__ import annotations
@@ -98,8 +99,9 @@ class Barrier:
             self.open(keyring, version, uses + 1 if counted else None)
 
     async def stored_by_us(self, keyring: Keyring) -> None:
-        """Start encrypting with a keyring that this server has just written to storage, even if it cannot be read back
-        now.
+        """Start encrypting with a keyring that this server has just written to storage.
+
+        This applies even if it cannot be read back now.
 
         Never raises.
         """

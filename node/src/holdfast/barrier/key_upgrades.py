@@ -35,8 +35,7 @@ class KeysReplaced(BarrierError):
 
 
 def upgrade_entries(before: Keyring, after: Keyring) -> dict[str, bytes]:
-    """Return the storage entries with which other unsealed servers get from the old keyring `before` to the new one,
-    `after`.
+    """Return the entries with which other unsealed servers get from keyring `before` to `after`.
 
     One holds the root key. If the active data key has changed, another holds the new data key, encrypted with the
     previous one.

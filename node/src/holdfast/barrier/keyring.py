@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The keyring: data keys by term, stored as OpenBao's JSON and encrypted with the root key (reference/formats.md:
-Barrier).
+"""The keyring: data keys by term, stored as OpenBao's JSON and encrypted with the root key.
+
+The manual has the details (reference/formats.md: Barrier).
 """
 
 from __future__ import annotations
@@ -152,8 +153,9 @@ class DataKey:
 
 
 def write_secrets(fields: dict[str, Any], secrets: Sequence[Key]) -> Key:
-    """Encode `fields` as JSON in a buffer that can be zeroed, replacing its placeholders with the keys in `secrets`
-    (base64).
+    """Encode `fields` as JSON in a buffer that can be zeroed.
+
+    Its placeholders are replaced with the keys in `secrets` (base64).
     """
     text = json.dumps(fields).encode()
     pieces = [secret.base64() for secret in secrets]
@@ -204,8 +206,9 @@ class RotationConfig:
 
     @classmethod
     def of_fields(cls, fields: Any) -> RotationConfig:
-        """Build the key rotation settings from their stored JSON, defaulting missing values and clamping those out of
-        range.
+        """Build the key rotation settings from their stored JSON.
+
+        Missing values get their defaults, and those out of range are clamped.
         """
         if not isinstance(fields, dict):
             return cls()
@@ -252,9 +255,7 @@ class Keyring:
         return self.rotated().rooted(Key.random(KEY_SIZE))
 
     def counted(self, encryptions: int) -> Keyring:
-        """Return a copy of the keyring that records `encryptions` as the number of values encrypted with the active
-        data key.
-        """
+        """Return a copy of the keyring that records `encryptions` as the usage count of the active data key."""
         known = self.keys | {self.active_term: replace(self.active, encryptions=encryptions)}
         return Keyring(self.root_key, list(known.values()), self.rotation)
 

@@ -366,9 +366,7 @@ class Client:
 
 
 def _where_token_is() -> str:
-    """Return a hint for a rejected token: the environment variable or file that it was read from, and how to replace
-    it.
-    """
+    """Return a hint for a rejected token: which variable or file it came from, and how to replace it."""
     name = next((f"{product}_TOKEN" for product in ("BAO", "VAULT") if os.environ.get(f"{product}_TOKEN")), "")
     return f"in {name}: unset {name}, or set another" if name else f"in {token_file()}: run holdfast login"
 

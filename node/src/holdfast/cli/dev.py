@@ -18,8 +18,9 @@ from holdfast.core.core import HoldfastCore
 
 
 def certificate(folder: Path, host: str) -> tuple[str, str]:
-    """Create a self-signed certificate for this machine and `host`, and return the paths of the certificate and its
-    key.
+    """Create a self-signed certificate for this machine and `host`.
+
+    Return the paths of the certificate and its key.
     """
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "holdfast -dev-tls")])

@@ -38,9 +38,7 @@ class Group(click.Group):
 
 
 def _without_values(flags: dict[str, str], arguments: Sequence[str]) -> Iterator[str]:
-    """Replace `--flag=true` with `--flag`, and `--flag=false` with the flag's negative form or, lacking one,
-    nothing.
-    """
+    """Replace `--flag=true` with `--flag`, and `--flag=false` with its negative form or else nothing."""
     for position, argument in enumerate(arguments):
         if argument == "--":
             yield from arguments[position:]

@@ -67,8 +67,9 @@ def kv() -> None:
 
 
 def _command(name: str, help_text: str, *parameters: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a decorator that registers a `holdfast kv` subcommand and passes it the PATH argument, split into mount
-    and key.
+    """Return a decorator that registers a `holdfast kv` subcommand.
+
+    The subcommand receives the PATH argument, split into mount and key.
     """
 
     def add(function: Callable[..., None]) -> Callable[..., None]:

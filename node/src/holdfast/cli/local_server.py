@@ -14,8 +14,7 @@ FOLDER = Path("/etc/holdfast")  # The collection puts each instance's configurat
 
 
 def settings() -> dict[str, str]:
-    """Return the API `address` and trusted certificates (`ca_bytes`) of the holdfast server that is installed on this
-    host.
+    """Return the API `address` and trusted certificates (`ca_bytes`) of the server installed on this host.
 
     If there are several, the instance named `default` is used. Return {} if its configuration is unreadable or has no
     address.

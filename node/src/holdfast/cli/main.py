@@ -45,8 +45,9 @@ class _Commands(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Resolve a command. For an unknown one, raise UsageError with suggestions that include commands not yet
-        imported.
+        """Resolve a command.
+
+        For an unknown one, raise UsageError with suggestions that include commands not yet imported.
         """
         try:
             return super().resolve_command(ctx, args)

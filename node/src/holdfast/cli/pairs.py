@@ -13,8 +13,9 @@ from holdfast.logical import numbers
 
 
 def parse(words: Sequence[str]) -> dict[str, Any]:
-    r"""Parse `key=value`, `key=@file`, `key=-`, and JSON objects from `@file.json` or `-`. `key=\@x` is the string
-    `@x`.
+    r"""Parse `key=value`, `key=@file`, `key=-`, and JSON objects from `@file.json` or `-`.
+
+    `key=\@x` is the string `@x`.
 
     A repeated key becomes a list. Raise ClickException for invalid input, without showing any value.
     """

@@ -119,8 +119,9 @@ def warn(answer: Mapping[str, Any]) -> None:
 
 
 def wrapped(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the details of a response's wrapping token, keyed by the names that `-field` accepts, or {} if it has
-    none.
+    """Return the details of a response's wrapping token, or {} if it has none.
+
+    The keys are the names that `-field` accepts.
     """
     info = answer.get("wrap_info")
     if not info:

@@ -83,8 +83,9 @@ class Challenger:
         return {"challenge": base64.b64encode(blob).decode(), "ticket": base64.b64encode(ticket).decode(), **said}
 
     async def accept(self, data: dict[str, Any]) -> dict[str, Any]:
-        """Verify a joining server's answer to its challenge, add it as a Raft learner and sign its certificate (phase
-        two).
+        """Carry out phase two of a join.
+
+        Verify the joining server's answer to its challenge, add it as a Raft learner and sign its certificate.
         """
         node_id = _server_id(data, "no server_id provided")
         if not fields.string(data, binding.ANSWER):

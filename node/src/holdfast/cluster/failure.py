@@ -76,9 +76,7 @@ class JoinError(Exception):
 
     @classmethod
     def plain(cls, reason: str, where: str = "") -> JoinError:
-        """Build a JoinError whose reason is safe to show to any client, because the request or this server caused
-        it.
-        """
+        """Build a JoinError whose reason any client may see, because the request or this server caused it."""
         return cls(JoinFailure(where, reason, reason))
 
     @property

@@ -94,16 +94,12 @@ class Joiner:
 
     @property
     def arriving(self) -> bool:
-        """Return whether this server is in the second phase of a join: answering the challenge or receiving the
-        data.
-        """
+        """Return whether this server is in phase two of a join: answering the challenge or receiving the data."""
         return self._arrival is not None and not self._arrival.done()
 
     @property
     def begun(self) -> bool:
-        """Return whether this server has started to answer a join challenge (phase two of a join), and has not failed
-        at it.
-        """
+        """Return whether this server has started to answer a join challenge (phase two), and has not failed."""
         return self._arrival is not None
 
     @property
@@ -182,9 +178,7 @@ class Joiner:
             raise ApiError(500, f"{_NOT_COMPLETED}: {error}") from None
 
     def keep_trying(self, candidates: Sequence[JoinParams]) -> None:
-        """Keep trying in the background to join through any of `candidates` (`retry_join`), until this server is a
-        member.
-        """
+        """Try in the background to join through any of `candidates` (`retry_join`), until that succeeds."""
         self._stanzas = tuple(candidates)
         self._begin()
         self._start_loop()
@@ -262,8 +256,9 @@ class Joiner:
             self._stop_loop()
 
     def _candidates(self) -> list[JoinParams]:
-        """Return the joins that the retry loop attempts: the `retry_join` stanzas and the last API request with
-        `retry`.
+        """Return the joins that the retry loop attempts.
+
+        These are the `retry_join` stanzas and the last API request with `retry`.
         """
         return [*self._stanzas, *([self._retried] if self._retried is not None else [])]
 

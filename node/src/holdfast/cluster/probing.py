@@ -153,8 +153,9 @@ class _Round:
         raise JoinError(*sorted(self._failures, key=lambda failure: (failure.where, failure.reason)))
 
     async def _await_searches(self) -> None:
-        """Wait briefly for running auto-join searches, so that a failed one is logged even though a challenge has
-        arrived.
+        """Wait briefly for running auto-join searches.
+
+        This way, a failed one is logged even though a challenge has arrived.
         """
         running = [task for task in self._searches if task in self._tasks]
         if not running:

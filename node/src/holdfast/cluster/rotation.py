@@ -142,8 +142,7 @@ class CaRotation:
         return True
 
     def _required_leader(self, mark: str, holdings: Mapping[str, CertificateFingerprints]) -> str:
-        """Return the server that must take over as leader to finish the CA rotation, or "" if this server can finish
-        it.
+        """Return the server that must take over as leader to finish the CA rotation, or "" if this one can.
 
         A server that joined during the rotation has a certificate from the new CA. If it leads, a server that was
         offline and does not trust that CA yet rejects it, and so can never learn of the new CA.

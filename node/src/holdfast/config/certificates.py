@@ -101,8 +101,9 @@ def _certificates(pem: bytes) -> list[x509.Certificate]:
 
 
 def _missing_issuer(chain: Sequence[x509.Certificate], anchors: Sequence[x509.Certificate]) -> str:
-    """Return the name of the issuer that is missing between the first certificate and a trust anchor, or "" if the
-    chain is complete.
+    """Return the name of the issuer that is missing between the first certificate and a trust anchor.
+
+    Return "" if the chain is complete.
     """
     current = chain[0]
     for _ in chain:

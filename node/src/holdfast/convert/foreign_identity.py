@@ -86,9 +86,7 @@ def encode_entity(entity: Entity, local: Collection[str] = ()) -> bytes:
 
 
 def encode_local_aliases(entity: Entity, local: Collection[str]) -> bytes:
-    """Return the message for an entity's aliases in the mounts whose accessors are in `local`, or b"" if it has
-    none.
-    """
+    """Return the message for an entity's aliases in the `local` mounts (by accessor), or b"" if it has none."""
     aliases = [alias for alias in entity.aliases if alias.mount_accessor in local]
     return b"".join(part(1, _alias(alias, entity.id) + number(13, 1)) for alias in aliases)
 

@@ -48,8 +48,9 @@ def convert(draft: Draft, authority: Authority) -> None:
 
 
 def _sign(draft: Draft, authority: Authority, edition: crl.Edition, entries: list[crl.Entry]) -> Record:
-    """Add one CRL for all issuers with the same name and key to the draft, and return the record that lists the
-    CRLs.
+    """Add one CRL for all issuers with the same name and key to the draft.
+
+    Return the record that lists the CRLs.
     """
     ids: dict[str, str] = {}
     for name, issuer in authority.issuers.items():

@@ -70,8 +70,9 @@ def _foreign_values(profile: Profile) -> dict[str, str]:
 
 
 def _applies(product: Product, policy: Record, rule: Rule, values: list[str | None]) -> set[bool]:
-    """Return whether a rule applies with these values for its templates: both answers if the version or the path
-    decides.
+    """Return whether a rule applies with these values for its templates.
+
+    Return both answers if the version or the path decides.
     """
     if None in values:
         return {False}

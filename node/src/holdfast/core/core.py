@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The server's state machine: uninitialised, joining, sealed, standby or active (reference/api.md: Status;
-architecture.md: sealed servers).
+"""The server's state machine: uninitialised, joining, sealed, standby or active.
+
+The manual has the details (reference/api.md: Status; architecture.md: sealed servers).
 """
 
 from __future__ import annotations
@@ -41,9 +42,8 @@ from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.snapshot.restore import Restorer
 from holdfast.storage.types import Backend, Event, StorageError, TakenOver
 
-_TRANSFER_TIMEOUT_S = (
-    3.0  # Seconds that sealing a leader waits for the leadership transfer. A concurrent unseal waits too.
-)
+# Seconds that sealing a leader waits for the leadership transfer. A concurrent unseal waits too.
+_TRANSFER_TIMEOUT_S = 3.0
 
 
 class HoldfastCore(ServingState):
@@ -157,9 +157,7 @@ class HoldfastCore(ServingState):
         return self.cluster is not None and self.cluster.has_state() and not self._init_interrupted()
 
     def _init_interrupted(self) -> bool:
-        """Return whether init was interrupted after it formed the Raft cluster but before it stored the initial
-        state.
-        """
+        """Return whether init was interrupted after forming the Raft cluster but before storing the initial state."""
         cluster = self.cluster
         if cluster is None or not cluster.has_state() or self._removed:
             return False

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Errors of a server that cannot serve requests, and the mapping of internal errors to API errors (reference/api.md:
-HTTP contract).
+"""Errors of a server that cannot serve requests, and the mapping of internal errors to API errors.
+
+The manual has the details (reference/api.md: HTTP contract).
 """
 
 from __future__ import annotations

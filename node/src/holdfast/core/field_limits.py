@@ -15,9 +15,8 @@ from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, MAX_STRING_CHARS, S
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import EntryTooLarge
 
-_DEFAULT_VALUE_LIMIT = (
-    1_048_576  # Maximum bytes in a policy if the storage has no limit. This is the default of max_entry_size.
-)
+# Maximum bytes in a policy if the storage has no limit. This is the default of max_entry_size.
+_DEFAULT_VALUE_LIMIT = 1_048_576
 _VALUES_PER_STEP = 10_000  # Number of values examined between two chances to yield to the event loop.
 _VARIABLE_LENGTH_TYPES = frozenset({str, Number, dict, list})  # Types whose values can be longer than a few characters.
 

@@ -33,9 +33,8 @@ from holdfast.telemetry.metrics_formats import Scrape
 # Holds {"time": Unix time} for the last snapshot that a client downloaded completely.
 LAST_SNAPSHOT_KEY = "sys/metrics/snapshot"
 _WRITE_TIMEOUT_S = 2.0  # Seconds that a finished download waits for that record to be written.
-_COUNT_TIMEOUT_S = (
-    0.5  # Seconds that a scrape waits for the token count. If counting takes longer, a later scrape reports it.
-)
+# Seconds that a scrape waits for the token count. If counting takes longer, a later scrape reports it.
+_COUNT_TIMEOUT_S = 0.5
 _COUNTED = {
     "vault.token.count": ("tokens", ID_PREFIX),
     "vault.identity.entity.count": ("entities", identity.PREFIX + identity.record_key("entity")),

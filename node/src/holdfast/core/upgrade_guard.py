@@ -15,9 +15,8 @@ from holdfast.logical.response import ApiError
 from holdfast.storage.types import ABSENT, RaftMembership
 
 KEY_ROTATION_FORMAT: Final = 3  # The first format in which running servers pick up a new data key, root key or seal.
-SAFEGUARDS_FORMAT: Final = (
-    3  # The first format with logins, response wrapping and audit devices. Earlier versions enforce none of these.
-)
+# The first format with logins, response wrapping and audit devices. Earlier versions enforce none of these.
+SAFEGUARDS_FORMAT: Final = 3
 ROLES_AND_MOVES_FORMAT: Final = 4  # The first format with token roles, moves of mounts and upgrades of KV mounts.
 IDENTITY_FORMAT: Final = 4  # The first format with entities, groups, and JWT, OIDC and Kubernetes logins.
 TEMPLATE_SLASHES_FORMAT: Final = 5  # The first format with policies that allow slashes in identity templates.

@@ -25,9 +25,8 @@ from holdfast.storage.types import EntryTooLarge
 
 _RESPONSE, _INFO = "response", "wrapinfo"  # Key names in the cubbyhole.
 _STATUS = "http_status_code"  # Stored next to the response if the status is not 200.
-_MAX_RESPONSE_CHARS = (
-    1_048_576  # Maximum characters in a response if the storage has no limit. Encoding it blocks the event loop.
-)
+# Maximum characters in a response if the storage has no limit. Encoding it blocks the event loop.
+_MAX_RESPONSE_CHARS = 1_048_576
 
 
 class Wrapping:
@@ -87,8 +86,9 @@ class Wrapping:
         )
 
     async def rewrap(self, token: str) -> Response:
-        """Replace a wrapping token with a new one that has the same response and the full original TTL. Raises ApiError
-        400 if the token is invalid.
+        """Replace a wrapping token with a new one that has the same response and the full original TTL.
+
+        Raises ApiError 400 if the token is invalid.
         """
         client = await self.holder(token)
         response, old = await self._read(client, _RESPONSE), numbers.decode_stored(await self._read(client, _INFO))

@@ -44,8 +44,9 @@ class Access:
 
 
 def access(path: str) -> Access:
-    """Load the credentials from `path`, else $KUBECONFIG, else ~/.kube/config if it exists, else the pod's service
-    account.
+    """Load the credentials for the Kubernetes API.
+
+    They come from `path`, else $KUBECONFIG, else ~/.kube/config if it exists, else the pod's service account.
 
     Raise DiscoveryError on failure. It quotes names from the files, but no other content.
     """
@@ -158,9 +159,7 @@ class _File:
         return Access(server, context, str(cluster.get("tls-server-name") or ""), token)
 
     def _pem(self, entry: Mapping[str, Any], key: str) -> str:
-        """Return the PEM text from the field `<key>-data` or from the file that `key` names, or "" if neither is
-        set.
-        """
+        """Return the PEM text from `<key>-data` or the file that `key` names, or "" if neither is set."""
         data = entry.get(f"{key}-data")
         if data:
             try:

@@ -43,8 +43,9 @@ class Announced:
     v6: bool
 
     async def addresses(self) -> list[str]:
-        """Return the host:port of all instances that answer within `seconds`, with each instance's IPv6 addresses
-        first.
+        """Return the host:port of all instances that answer within `seconds`.
+
+        Each instance's IPv6 addresses come first.
 
         This always takes the full time, because the number of instances is unknown. Raise DiscoveryError if no query
         can be sent.

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""RSA, ECDSA and Ed25519 keys: their generation, their checks, and the threads for work that would block the event
-loop.
-"""
+"""RSA, ECDSA and Ed25519 keys: generation, checks, and threads for work that would block the event loop."""
 
 from __future__ import annotations
 

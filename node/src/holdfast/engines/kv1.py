@@ -77,9 +77,7 @@ class Kv1(BackendType):
 
 
 def _lease(data: dict[str, Any]) -> int | None:
-    """Return the lease duration in whole seconds from a secret's `ttl` or `lease` field, or None if it has no valid
-    one.
-    """
+    """Return the lease in whole seconds from the `ttl` or `lease` field, or None if there is no valid one."""
     for name in ("ttl", "lease"):
         value = data.get(name)
         if isinstance(value, str | int) and not isinstance(value, bool) and value != "":

@@ -61,8 +61,9 @@ _CONFIG = (
 
 @dataclass(slots=True)
 class Outcome:
-    """A planned change to a secret: the keys to write and delete, any preconditions besides the metadata, and the
-    response.
+    """A planned change to a secret.
+
+    It has the keys to write and delete, any preconditions besides the metadata, and the response.
     """
 
     puts: dict[str, bytes]

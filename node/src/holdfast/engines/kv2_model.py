@@ -60,9 +60,7 @@ class Config:
     more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
 
     def overrides(self, data: dict[str, Any]) -> list[str]:
-        """Return warnings for a metadata update (`data`) that turns off a check-and-set requirement which the mount
-        enforces.
-        """
+        """Return warnings for a metadata update (`data`) that turns off check-and-set while the mount enforces it."""
         return [
             f'"{name}" set to false, but is mandated by backend config. This value will be ignored.'
             for name in ("cas_required", "metadata_cas_required")
@@ -260,8 +258,9 @@ class Metadata:
 
 @dataclass(slots=True)
 class Found:
-    """One version of a KV secret, as read from its metadata: its number, its record, and the secret's custom
-    metadata.
+    """One version of a KV secret, as read from its metadata.
+
+    It has its number, its record, and the secret's custom metadata.
     """
 
     number: int
@@ -350,8 +349,9 @@ def check_custom_metadata(custom: dict[str, str]) -> dict[str, str]:
 
 
 def _has_bytes(text: str, most: int) -> bool:
-    """Return whether `text` has between 1 and `most` bytes in UTF-8. An overlong string is rejected without encoding
-    it.
+    """Return whether `text` has between 1 and `most` bytes in UTF-8.
+
+    An overlong string is rejected without encoding it.
     """
     return 1 <= len(text) <= most and len(text.encode()) <= most
 

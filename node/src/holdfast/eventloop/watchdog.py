@@ -73,8 +73,9 @@ class StepWatchdog:
                 self._report(took)
 
     def apart(self, reason: str) -> None:
-        """Mark the running event loop callback as expected to be slow, so that it is logged with `reason` at debug
-        level.
+        """Mark the running event loop callback as expected to be slow.
+
+        It is then logged with `reason` at debug level.
         """
         self._apart = reason
 
@@ -94,8 +95,9 @@ class StepWatchdog:
             self._collected += time.thread_time() - self._collecting
 
     def _sample_stacks(self) -> None:
-        """Run in a background thread, and record the stack of any event loop callback that has used half of its CPU
-        time limit.
+        """Record the stack of any event loop callback that has used half of its CPU time limit.
+
+        This runs in a background thread.
         """
         while True:
             time.sleep(self._limit / 4)

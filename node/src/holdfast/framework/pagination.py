@@ -46,9 +46,7 @@ async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Respons
 
 
 async def _by_folder(keys: list[str]) -> list[str]:
-    """Reorder sorted keys depth-first: a folder's own keys come first, followed by its subfolders from last to
-    first.
-    """
+    """Reorder sorted keys depth-first: a folder's own keys first, then its subfolders from last to first."""
     found: list[str] = []
     waiting = [(0, len(keys), 0)]  # Folders to visit, as (start index, end index, length of the folder's path).
     with TimeSlicer() as rest:

@@ -33,8 +33,9 @@ class Block(dict[str, Any]):
         return f"{self.source}:{line}" if line else self.source
 
     def fold(self, names: Iterable[str]) -> None:
-        """Convert this configuration block's keys to lower case if they are among `names`, since OpenBao ignores the
-        case of most settings.
+        """Convert this configuration block's keys to lower case if they are among `names`.
+
+        OpenBao ignores the case of most settings.
 
         If a setting appears in two spellings, the last value counts. Blocks accumulate.
         """

@@ -38,8 +38,9 @@ class _Entry:
     last: int = 0
 
     def text(self, head: int = 0, value: int = 0) -> str:
-        """Return this HCL attribute or block as text with its comments, padding its key and value to the widths `head`
-        and `value`.
+        """Return this HCL attribute or block as text with its comments.
+
+        Its key and value are padded to the widths `head` and `value`.
         """
         if not self.head:
             return "\n".join(self.above)
@@ -113,8 +114,9 @@ class _Reader:
         return token
 
     def entries(self) -> list[_Entry]:
-        """Read HCL attributes, blocks and comments up to a closing brace, which is not consumed, or the end of the
-        text.
+        """Read HCL attributes, blocks and comments up to a closing brace or the end of the text.
+
+        The brace is not consumed.
         """
         found: list[_Entry] = []
         above: list[_Token] = []

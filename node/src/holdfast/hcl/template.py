@@ -124,8 +124,9 @@ _FLAGS: dict[str, Callable[[Interface], bool]] = {
 
 
 def _matching(selector: str, text: str, found: Interfaces) -> Interfaces:
-    """Return the interface addresses in `found` whose `selector` attribute, such as "name" or "network", matches
-    `text`.
+    """Return the interface addresses in `found` whose `selector` attribute matches `text`.
+
+    `selector` is, for example, "name" or "network".
 
     `text` may hold several alternatives, separated by "|".
     """

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Acceptance of client connections within a limit, so that clients cannot use up the file descriptors that the WAL
-needs.
+"""Acceptance of client connections within a limit.
+
+This way, clients cannot use up the file descriptors that the WAL needs.
 """
 
 from __future__ import annotations
@@ -78,8 +79,9 @@ class ConnectionSlots:
         self.acceptors: list[Acceptor] = []
 
     def make_room(self) -> bool:
-        """Close idle client connections of the listener that has the most, so that a flood on one does not affect the
-        others.
+        """Close idle client connections of the listener that has the most.
+
+        This way, a flood on one listener does not affect the others.
         """
         return any(acceptor.make_room() for acceptor in sorted(self.acceptors, key=len, reverse=True))
 
@@ -181,8 +183,9 @@ class Acceptor:
         return release
 
     async def _open(self, connection: socket.socket, address: str, release: Callable[[], None]) -> None:
-        """Set up a newly accepted client connection: do the TLS handshake, if the listener uses TLS, and start serving
-        HTTP on it.
+        """Set up a newly accepted client connection.
+
+        Do the TLS handshake, if the listener uses TLS, and start serving HTTP on it.
         """
         tls.connection.set(connection)
         connection.setblocking(False)
@@ -238,9 +241,7 @@ class Acceptor:
         return bool(longest)
 
     def _cancel(self, tasks: dict[asyncio.Task[None], Callable[[], None]], count: int) -> bool:
-        """Cancel up to `count` of the `tasks` that are still opening a connection, and return whether there were
-        any.
-        """
+        """Cancel up to `count` of the `tasks` still opening a connection, and return whether there were any."""
         found = list(islice((task for task in tasks if not task.done()), count))
         for task in found:
             tasks.pop(task)()
@@ -248,8 +249,9 @@ class Acceptor:
         return bool(found)
 
     def _without_descriptor(self, error: OSError) -> None:
-        """Reject a waiting client when the process is out of file descriptors, by briefly freeing a spare one to accept
-        and close it.
+        """Reject a waiting client when the process is out of file descriptors.
+
+        A spare descriptor is briefly freed to accept and close the connection.
 
         Left pending, the connection would wake the event loop forever. Idle connections are closed too, because the
         write-ahead log may need a descriptor.

@@ -15,8 +15,9 @@ from holdfast.http.message import BODILESS
 
 
 class ApiCycle(RequestResponseCycle):
-    """uvicorn's handler for one request and response, changed to send the response headers together with the first
-    chunk of the body.
+    """uvicorn's handler for one request and response.
+
+    It is changed to send the response headers together with the first chunk of the body.
 
     Headers come only from this package and are already valid, so they are not checked again.
     """
@@ -25,8 +26,9 @@ class ApiCycle(RequestResponseCycle):
     _head: bytes
 
     async def send(self, message: Any) -> None:
-        """Send an ASGI message. Raise RuntimeError if messages come in the wrong order or the body has the wrong
-        length.
+        """Send an ASGI message.
+
+        Raise RuntimeError if messages come in the wrong order or the body has the wrong length.
         """
         if self.flow.write_paused and not self.disconnected:
             await self.flow.drain()

@@ -28,8 +28,9 @@ def errors(status: int, *texts: str) -> Reply:
 
 
 async def encode_in_slices(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
-    """Encode a response like `encode`, but a long list and its `key_info` in steps, so as not to block the event
-    loop.
+    """Encode a response like `encode`, but without blocking the event loop.
+
+    A long list and its `key_info` are encoded in steps.
     """
     keys = response.data.get("keys") if response is not None and response.data is not None else None
     if response is None or not isinstance(keys, list) or len(keys) <= _KEYS_PER_STEP:

@@ -101,8 +101,9 @@ class Exchange:
             self._body.append(piece)
 
     def _take(self, size: int) -> bool:
-        """Reserve memory for `size` more bytes of the request body, and return False if the shared allowance is used
-        up.
+        """Reserve memory for `size` more bytes of the request body.
+
+        Return False if the shared allowance is used up.
 
         Unauthenticated requests have a smaller allowance.
         """
@@ -151,8 +152,9 @@ class Exchange:
 
     @property
     def refused(self) -> bool:
-        """Return whether the request was rejected or already has its response, so that the rest of its body can be
-        discarded.
+        """Return whether the request was rejected or already has its response.
+
+        If so, the rest of its body can be discarded.
         """
         return self.response_complete or self._refusal is not None
 
@@ -226,8 +228,9 @@ class Exchange:
         self._admission = asyncio.get_running_loop().create_task(answer())
 
     def turn(self) -> None:
-        """Note that all earlier requests on the connection have their responses, and send this request's error if it
-        has one.
+        """Note that all earlier requests on the connection have their responses.
+
+        Then send this request's error if it has one.
         """
         self._alone = True
         if self._refusal is not None and (self._admission is None or self._admission.done()):

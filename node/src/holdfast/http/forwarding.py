@@ -213,8 +213,9 @@ def request_of(head: bytes) -> Request:
 
 
 def limits(context: Context, request: Request) -> tuple[int, JsonLimits]:
-    """Return the body size limit and the JSON limits of the listener that received the request, which may be on a
-    standby.
+    """Return the body size limit and the JSON limits of the listener that received the request.
+
+    That listener may be on a standby.
     """
     if request.forwarded:
         with contextlib.suppress(ValueError):  # Earlier versions do not send their limits.

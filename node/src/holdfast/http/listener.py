@@ -56,14 +56,10 @@ class Listener:
         return "http" if self.tls_disable else "https"
 
     def taking_up(self, other: Listener) -> Listener:
-        """Return a copy of this listener's settings, with those that can change without a restart taken from
-        `other`.
-        """
+        """Return a copy of this listener's settings, with those that need no restart taken from `other`."""
         return replace(self, **{name: getattr(other, name) for name in RELOADABLE})
 
     @property
     def without(self) -> frozenset[str]:
-        """Return the names of the settings with which this listener disables an API path, or lets one be used without a
-        token.
-        """
+        """Return the names of this listener's settings that disable an API path, or allow one without a token."""
         return frozenset(name for name in (*_DISABLING_SETTINGS, *_METRICS) if getattr(self, name) is not False)

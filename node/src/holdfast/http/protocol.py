@@ -170,9 +170,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._take(data)
 
     def _take(self, data: bytes) -> None:
-        """Pass bytes to the HTTP parser, replacing the request methods LIST and SCAN, which it does not know, with
-        GET.
-        """
+        """Pass bytes to the HTTP parser, replacing the methods LIST and SCAN, which it does not know, with GET."""
         if self._held:
             data, self._held = self._held + data, b""
         # No message can begin inside a body of known length, so large uploads are not searched.
@@ -217,8 +215,9 @@ class ApiProtocol(HttpToolsProtocol):
             self._start_head_timer()
 
     def _feed_tail(self, data: bytes) -> None:
-        """Pass the last received bytes to the HTTP parser, but hold back an ending that may be the start of the method
-        LIST or SCAN.
+        """Pass the last received bytes to the HTTP parser.
+
+        Hold back an ending that may be the start of the method LIST or SCAN.
         """
         position = 0
         for length in range(min(4, len(data)), 0, -1):
@@ -257,8 +256,9 @@ class ApiProtocol(HttpToolsProtocol):
             self.send_400_response("Invalid HTTP request received.")
 
     def _end_body(self, status: int, text: str) -> None:
-        """Stop reading a request body that is too slow or whose trailers are too large, and fail the request with
-        `status`.
+        """Stop reading a request body that is too slow or whose trailers are too large.
+
+        The request fails with `status`.
 
         The responses to earlier requests are sent first.
         """
@@ -423,8 +423,9 @@ class ApiProtocol(HttpToolsProtocol):
         self._rest_if_idle()
 
     def _read_on(self) -> None:
-        """Resume parsing a client's pipelined HTTP requests, which was paused until the earlier ones had their
-        responses.
+        """Resume parsing a client's pipelined HTTP requests.
+
+        Parsing was paused until the earlier ones had their responses.
         """
         data, self._kept = self._kept, b""
         if data:

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handling of X-Forwarded-For as in OpenBao: it determines the client's address, or causes the request to be
-refused.
-"""
+"""Handling of X-Forwarded-For as in OpenBao: it determines the client's address, or refuses the request."""
 
 from __future__ import annotations
 

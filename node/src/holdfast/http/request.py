@@ -111,8 +111,9 @@ def _token(request: Request) -> str:
 
 
 def _of_query(request: Request) -> Operation:
-    """Return the operation of a GET with `?help`, `?list=true` or `?scan=true`, or else READ. Refuse a value that is
-    not a boolean.
+    """Return the operation of a GET with `?help`, `?list=true` or `?scan=true`, or else READ.
+
+    Refuse a value that is not a boolean.
     """
     query = request.query_values()
     if query.get("help", [""])[0]:

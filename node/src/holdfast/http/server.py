@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An HTTP listener that uses uvicorn's protocol on our own event loop, with our own sockets, TLS and graceful
-shutdown.
-"""
+"""An HTTP listener that uses uvicorn's protocol with our own event loop, sockets, TLS and graceful shutdown."""
 
 from __future__ import annotations
 

@@ -36,8 +36,9 @@ _PLAIN = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTT
 
 
 class _Handshake(ssl.SSLObject):
-    """An SSLObject that sends the alert of a failed handshake. asyncio and uvloop would close the connection without
-    it.
+    """An SSLObject that sends the alert of a failed handshake.
+
+    asyncio and uvloop would close the connection without it.
     """
 
     outgoing: ssl.MemoryBIO

@@ -20,9 +20,7 @@ def head_without_upgrade(headers: list[tuple[bytes, bytes]], version: str) -> by
 
 
 class ResumedParserCallbacks:
-    """Parser callbacks that skip the first head, which the protocol has already seen, and pass on everything after
-    it.
-    """
+    """Parser callbacks that skip the first head, which the protocol has already seen, and pass on the rest."""
 
     def __init__(self, protocol: Any) -> None:
         self._protocol = protocol

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Typed access to request fields, with OpenBao's lenient conversions, and Go duration strings (reference/api.md: HTTP
-contract).
+"""Typed access to request fields, with OpenBao's lenient conversions, and Go duration strings.
+
+The manual has the details (reference/api.md: HTTP contract).
 """
 
 from __future__ import annotations
@@ -170,8 +171,9 @@ def plain_duration(data: Mapping[str, Any], name: str) -> float:
 
 
 def check_length(parts: Sequence[Any], name: str) -> None:
-    """Raise ApiError 400 if a list has more than `MAX_LIST_ITEMS` items, because processing it would block the event
-    loop.
+    """Raise ApiError 400 if a list has more than `MAX_LIST_ITEMS` items.
+
+    Processing it would block the event loop.
     """
     if len(parts) > MAX_LIST_ITEMS:
         raise invalid(name, f"'{name}' has more than {MAX_LIST_ITEMS} list items")

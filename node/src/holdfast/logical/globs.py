@@ -5,8 +5,9 @@ from __future__ import annotations
 
 
 def matches(value: str, pieces: list[str]) -> bool:
-    """Return whether `value` consists of `pieces`, the literal parts of a pattern, in order and with any characters
-    between them.
+    """Return whether `value` consists of `pieces`, the literal parts of a pattern.
+
+    They must be in order, and may have any characters between them.
 
     A regular expression would be about a hundred times slower.
     """

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""JSON encoding and decoding that preserves how numbers were written, and never accepts NaN or Infinity from
-clients.
+"""JSON encoding and decoding that preserves how numbers were written.
+
+It never accepts NaN or Infinity from clients.
 """
 
 from __future__ import annotations
@@ -15,8 +16,9 @@ import msgspec
 
 
 class Number:
-    """A JSON number kept as text because Python would print it differently, such as 1e2, 1.10, -0 or a very long
-    fraction.
+    """A JSON number kept as text because Python would print it differently.
+
+    Examples are 1e2, 1.10, -0 and a very long fraction.
     """
 
     __slots__ = ("text",)

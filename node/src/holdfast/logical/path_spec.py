@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The declaration of an API path, shared by built-in routes and mounts: its operations, parameters, sudo rules and
-help.
+"""The declaration of an API path: its operations, parameters, sudo rules and help.
+
+Built-in routes and mounts both use it.
 """
 
 from __future__ import annotations

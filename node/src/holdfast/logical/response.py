@@ -127,8 +127,9 @@ def denied(*, by_policy: bool = False) -> ApiError:
 
 
 def client_gone() -> ApiError:
-    """Return the error for a request that is dropped because its client has disconnected. nginx uses status 499 for
-    that.
+    """Return the error for a request that is dropped because its client has disconnected.
+
+    nginx uses status 499 for that.
     """
     return ApiError(499, "the client has closed its connection; nothing was changed")
 

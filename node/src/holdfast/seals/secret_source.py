@@ -14,8 +14,9 @@ _MAX_FILE_BYTES = 16 * 1024  # Maximum bytes that are read from a file.
 
 
 class NoCredentials(ValueError):
-    """An error for a systemd credential that is unavailable outside the service, for example during a configuration
-    check.
+    """An error for a systemd credential that is unavailable outside the service.
+
+    That happens, for example, during a configuration check.
     """
 
 
@@ -47,9 +48,7 @@ class SecretSource:
 
     @property
     def name(self) -> str:
-        """Return the file path or environment variable that holds this secret, for messages, or "" if it is given
-        literally.
-        """
+        """Return the file path or variable that holds this secret, for messages, or "" if it is given literally."""
         if (path := self.file) is not None:
             return str(path)
         return self.text.removeprefix("env://") if self.text.startswith("env://") else ""

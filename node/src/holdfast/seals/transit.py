@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The transit seal, which uses a key in the transit engine of another cluster (OpenBao: `seal
-"transit"`).
+"""The transit seal, which uses a key in the transit engine of another cluster.
+
+OpenBao calls it `seal "transit"`.
 
 The settings and the storage format are OpenBao's. Any call raises SealUnavailable if the other cluster cannot be
 reached.
@@ -178,8 +179,9 @@ class Transit:
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
-        """Return whether the value was sealed with the latest version of the transit key, which may have been
-        rotated.
+        """Return whether the value was sealed with the latest version of the transit key.
+
+        The key may have been rotated.
         """
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The seal interfaces, and the stored forms of the seal configuration and the root key (reference/formats.md: Seal and
-shares).
+"""The seal interfaces, and the stored forms of the seal configuration and the root key.
+
+The manual has the details (reference/formats.md: Seal and shares).
 """
 
 from __future__ import annotations
@@ -106,9 +107,7 @@ class SealConfig:
     type: str = "shamir"
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the seal configuration as the JSON object that OpenBao stores and that `bootstrap/challenge`
-        returns.
-        """
+        """Return the seal configuration as the JSON that OpenBao stores and `bootstrap/challenge` returns."""
         return {
             "type": self.type,
             "secret_shares": self.shares,

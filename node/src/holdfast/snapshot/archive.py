@@ -258,9 +258,7 @@ class ArchiveReader:
             pass
 
     def _take_state(self, data: bytes) -> bytes:
-        """Consume the leading bytes of `data` that belong to the archive's state.bin, and return the remaining
-        bytes.
-        """
+        """Consume the leading bytes of `data` that belong to the archive's state.bin, and return the rest."""
         piece = data[: self._left]
         self._left -= len(piece)
         self._state_size += len(piece)

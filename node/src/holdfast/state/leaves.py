@@ -135,9 +135,7 @@ class Leaves:
             self._join(at if at + 1 < len(self._leaves) else at - 1)
 
     def _join(self, at: int) -> None:
-        """Merge the map's leaf (a sorted run of keys) at position `at` with the next one, if the result is small
-        enough.
-        """
+        """Merge the map's leaf (a sorted run of keys) at index `at` with the next, if the result is small enough."""
         if at < 0:
             return
         (keys, values), (more_keys, more_values) = self._leaves[at], self._leaves[at + 1]

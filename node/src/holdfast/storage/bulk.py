@@ -12,8 +12,9 @@ from holdfast.storage.types import Item, Storage
 
 @runtime_checkable
 class BulkReads(Protocol):
-    """A storage that can look up many keys or prefixes in one call, because each single read costs a database round
-    trip.
+    """A storage that can look up many keys or prefixes in one call.
+
+    Each single read costs a database round trip.
     """
 
     async def get_many(self, keys: Sequence[str]) -> dict[str, Item]: ...

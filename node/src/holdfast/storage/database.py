@@ -167,8 +167,9 @@ class Cache:
         return found
 
     def reading(self, keys: Iterable[str]) -> dict[str, object]:
-        """Note that a database read of `keys` is starting, so that a concurrent write can keep its result out of the
-        cache.
+        """Note that a database read of `keys` is starting.
+
+        A concurrent write can then keep its result out of the cache.
 
         Return one marker per key, to pass to `read` with the result.
         """
@@ -284,14 +285,13 @@ class Database:
         """Do nothing, because only storage that several servers share has a reservation to release."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called if the database reverts to an earlier state and so loses acknowledged
-        writes.
-        """
+        """Register `listener` for when the database reverts to an earlier state and loses acknowledged writes."""
         self._listeners.append(listener)
 
     def _replaced(self) -> None:
-        """Fail the queued transactions and notify the listeners, because the database has lost acknowledged writes, as
-        after a failover.
+        """Fail the queued transactions and notify the listeners.
+
+        This is called when the database has lost acknowledged writes, as after a failover.
 
         Those transactions are based on data that is gone, and may be encrypted with keys that are gone too.
         """

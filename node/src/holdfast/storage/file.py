@@ -97,9 +97,7 @@ class FileTable:
         """Do nothing, because a local directory never reverts to an earlier state."""
 
     async def confirm(self) -> None:
-        """Return at once, because the directory lock already guarantees that no other process writes to the
-        database.
-        """
+        """Return at once, because the directory lock ensures that no other process writes to the database."""
 
     async def room(self) -> float:
         """Return how many bytes of values may be written now. See `Table.room`."""
@@ -271,8 +269,9 @@ def single_server_file(path: Path) -> Path:
 
 
 def read_single_server_state(path: Path) -> State | None:
-    """Return the data that a server without `ha_storage` left in its SQLite file in `path`, or None if there is no such
-    file.
+    """Return the data that a server without `ha_storage` left in its SQLite file in `path`.
+
+    Return None if there is no such file.
 
     Call `set_aside` once they are stored elsewhere. Raises StorageError.
     """
@@ -291,9 +290,7 @@ def read_single_server_state(path: Path) -> State | None:
 
 
 def set_aside(path: Path) -> None:
-    """Rename a single server's SQLite file with the suffix ".before-ha_storage", after its values have been
-    migrated.
-    """
+    """Rename a single server's SQLite file with the suffix ".before-ha_storage", once its values are migrated."""
     (path / _FILE).rename(path / f"{_FILE}.before-ha_storage")
     release_reserve(path)
     sync(path)

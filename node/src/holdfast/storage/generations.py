@@ -76,8 +76,9 @@ class Generations:
         return max((GenerationName(int(match[1]), int(match[2])) for match in found if match), default=None)
 
     def read(self, known: LoadedGeneration) -> tuple[State | None, list[Change], LoadedGeneration]:
-        """Read what was written to the shared directory since position `known`, and return (state, changes, new
-        position).
+        """Read what was written to the shared directory since position `known`.
+
+        Return (state, changes, new position).
 
         `state` is the content of the newest full state file, or None if that is the one in `known`. `changes` are the
         later writes from its change log. Raises StorageError for damaged files.
@@ -106,8 +107,9 @@ class Generations:
     # -- writing
 
     def begin(self, name: GenerationName, state: State) -> LoadedGeneration:
-        """Write all of `state` to a new file in the shared directory and start an empty change log for it, as
-        generation `name`.
+        """Start the generation `name`.
+
+        Write all of `state` to a new file in the shared directory and start an empty change log for it.
 
         Older generations are deleted. Raises OSError. After ENOSPC or EDQUOT, the previous generation remains in use.
         """
@@ -210,8 +212,9 @@ def _sync_or_eio(work: Callable[[], None]) -> None:
 
 
 def _payload(data: bytes, position: int) -> bytes | None:
-    """Return the content of the record at `position` in a change log of the shared storage, or None if it is not
-    intact.
+    """Return the content of the record at `position` in a change log of the shared storage.
+
+    Return None if the record is not intact.
     """
     start = position + _HEAD.size
     if not data.startswith(_MARK, position) or start > len(data):

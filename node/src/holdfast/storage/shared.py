@@ -168,9 +168,7 @@ class Shared:
         await self._table.give_back(cluster_id)
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called if the database reverts to an earlier state and so loses acknowledged
-        writes.
-        """
+        """Register `listener` for when the database reverts to an earlier state and loses acknowledged writes."""
         self._data.on_replaced(listener)
 
     async def get(self, key: str) -> Item | None:

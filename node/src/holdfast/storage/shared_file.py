@@ -74,9 +74,7 @@ class SharedFileTable:
 
     @property
     def epoch(self) -> int:
-        """Return a number that changes whenever this process becomes, or stops being, the shared directory's only
-        writer.
-        """
+        """Return a number that changes when this process starts or stops being the shared directory's only writer."""
         return self._epoch
 
     @property
@@ -175,8 +173,9 @@ class SharedFileTable:
         self._epoch += 1
 
     def _give_up(self) -> None:
-        """Stop acting as the shared directory's writer and force a reload, because memory may no longer match the
-        files.
+        """Stop acting as the shared directory's writer and force a reload.
+
+        Memory may no longer match the files.
         """
         self._term, self._known = None, NOTHING
         self._epoch += 1
@@ -276,8 +275,9 @@ class SharedFileTable:
             self._apply(change)
 
     async def _compact_log(self) -> None:
-        """Replace the shared directory's change log with a new full state file, if the log is long or disk space is
-        low.
+        """Replace the shared directory's change log with a new full state file when needed.
+
+        That is when the log is long or disk space is low.
 
         Nothing is done if the new file would not fit.
         """

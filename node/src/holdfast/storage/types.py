@@ -346,8 +346,9 @@ class CertificateFingerprints:
 
 
 class PortCertificates(Protocol):
-    """The certificates with which the servers of a Raft cluster authenticate each other (architecture.md: cluster
-    port).
+    """The certificates with which the servers of a Raft cluster authenticate each other.
+
+    The manual has the details (architecture.md: cluster port).
     """
 
     def trusted(self) -> tuple[str, ...]:
@@ -500,9 +501,7 @@ class Backend(Storage, Protocol):
 
     @property
     def shared(self) -> bool:
-        """Return whether all servers access the values directly, so that Raft does not replicate them
-        (`ha_storage`).
-        """
+        """Return whether all servers access the values directly, without replication by Raft (`ha_storage`)."""
 
     async def reserve(self, cluster_id: str) -> None:
         """Reserve shared storage for the Raft cluster `cluster_id`, which is about to be formed.
@@ -517,8 +516,7 @@ class Backend(Storage, Protocol):
         """
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called if the database reverts to an earlier state and so loses acknowledged
-        writes.
+        """Register `listener` for when the database reverts to an earlier state and loses acknowledged writes.
 
         Restores and installed snapshots do not call it. They are reported with the STATE_REPLACED event.
         """

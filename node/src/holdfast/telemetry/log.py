@@ -64,8 +64,9 @@ class StandardFormatter(logging.Formatter):
 
 
 class JsonFormatter(logging.Formatter):
-    """A formatter that writes one JSON object per line, with OpenBao's fields @level, @message, @module and
-    @timestamp.
+    """A formatter that writes one JSON object per line.
+
+    It uses OpenBao's fields @level, @message, @module and @timestamp.
     """
 
     def format(self, record: logging.LogRecord) -> str:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Metric primitives: tallies that are cheap to update, and the metric families that a scrape reports
-(docs/monitoring.md).
+"""Metric primitives: tallies that are cheap to update, and the metric families that a scrape reports.
 
 Timestamps come from `time.perf_counter`. Recorded durations are in milliseconds, as in OpenBao.
+
+See docs/monitoring.md.
 """
 
 from __future__ import annotations
@@ -44,9 +45,7 @@ class Telemetry:
 
 
 class Interval:
-    """The count, sum, extremes and histogram of one metric's values during one aggregation interval of `INTERVAL`
-    seconds.
-    """
+    """The count, sum, extremes and histogram of one metric's values during one interval of `INTERVAL` seconds."""
 
     __slots__ = ("buckets", "count", "least", "most", "number", "squares", "sum")
 
@@ -62,8 +61,9 @@ _NEVER = Interval(-math.inf)
 
 
 class Tally:
-    """The count and total duration of an event since startup, with statistics for the last two intervals in which it
-    occurred.
+    """The count and total duration of an event since startup.
+
+    It also has statistics for the last two intervals in which it occurred.
     """
 
     __slots__ = ("before", "count", "last", "sum")
@@ -74,14 +74,16 @@ class Tally:
         self.last = self.before = _NEVER
 
     def of(self, number: float) -> Interval | None:
-        """Return this metric's statistics for the aggregation interval `number`, or None if it had no events or is no
-        longer kept.
+        """Return this metric's statistics for the aggregation interval `number`.
+
+        Return None if the interval had no events or is no longer kept.
         """
         return next((interval for interval in (self.last, self.before) if interval.number == number), None)
 
     def quantiles(self, now: float) -> list[float]:
-        """Return the `QUANTILES` of this metric's values in the current and the previous aggregation interval, accurate
-        to 2%.
+        """Return the `QUANTILES` of this metric's values in the current and the previous aggregation interval.
+
+        They are accurate to 2%.
 
         They are NaN if neither had events.
         """

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rate limiting for log lines that unauthenticated clients can trigger, so that they cannot fill the disk or bury other
-lines.
+"""Rate limiting for log lines that unauthenticated clients can trigger.
+
+This way, they cannot fill the disk or bury other lines.
 """
 
 from __future__ import annotations
@@ -11,9 +12,8 @@ import logging
 import time
 from collections.abc import Callable, Mapping
 
-_SUMMARY_DELAY_S = (
-    10.0  # Seconds after which the number of dropped lines is logged, unless another line has reported it.
-)
+# Seconds after which the number of dropped lines is logged, unless another line has reported it.
+_SUMMARY_DELAY_S = 10.0
 
 
 class RateLimitedLog:

@@ -19,9 +19,8 @@ _PATTERNS = re.compile(
 )
 
 
-MIN_TOKEN_CHARS = (
-    4  # Minimum characters of a custom token that is masked. Masking shorter ones would garble most lines.
-)
+# Minimum characters of a custom token that is masked. Masking shorter ones would garble most lines.
+MIN_TOKEN_CHARS = 4
 _MAX_KNOWN = 10_000
 _WORDS = re.compile(r"[^\s\"'<>]+")
 _PARTS = re.compile(r"[^/=&?:,;()\[\]{}@%#]+")

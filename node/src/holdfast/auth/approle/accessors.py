@@ -34,9 +34,7 @@ class AccessorIndex:
             del self._entries[position]
 
     def after(self, accessor: str) -> tuple[str, str] | None:
-        """Return the first accessor that sorts after `accessor`, with the hash of its secret ID, or None if none
-        does.
-        """
+        """Return the first accessor that sorts after `accessor`, with the hash of its secret ID, or None."""
         position = bisect_left(self._entries, (accessor + "\0",))
         return self._entries[position] if position < len(self._entries) else None
 

@@ -85,8 +85,9 @@ class AppRoleStore:
         return role if role is not None and role.record["role_id"] == role_id else None
 
     async def change_role(self, name: str, change: Callable[[Record | None], Record | None]) -> None:
-        """Apply `change` to a role's record, or to None if the role does not exist, and store the result unless it is
-        None.
+        """Apply `change` to a role's record, and store the result unless it is None.
+
+        `change` receives None if the role does not exist.
 
         Raises ApiError 400 if the role ID is already in use. Errors from `change` propagate.
         """
@@ -150,8 +151,9 @@ class AppRoleStore:
         return None if record is None or secret_ids.expired(record, time.time()) else SecretId(key, record, version)
 
     async def accessors(self, role: Role, after: str = "", limit: int = 0) -> list[str]:
-        """Return the sorted accessors of a role's valid secret ids: those after `after`, and at most `limit` unless
-        that is 0.
+        """Return the sorted accessors of a role's valid secret ids.
+
+        These are the ones after `after`, and at most `limit` unless that is 0.
         """
         folder, found = role.folder, list[str]()
         index = await self._loaded_index(folder)
@@ -270,8 +272,9 @@ class AppRoleStore:
         ]
 
     async def _remove_where(self, folder: str, ended: Callable[[SecretId], bool], state: Version) -> int:
-        """Delete the secret IDs below the storage prefix `folder` for which `ended` returns True, and return their
-        number.
+        """Delete the secret IDs below the storage prefix `folder` for which `ended` returns True.
+
+        Return their number.
 
         If another request changes one of them, its whole batch is left for the next clean-up. `state` is the storage
         version of the mount's salt. It changes on a snapshot restore, which may have brought the role back, so nothing

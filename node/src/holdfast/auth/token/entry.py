@@ -15,9 +15,8 @@ ALPHABET = string.ascii_letters + string.digits
 WRAPPING = "response-wrapping"  # The only policy of a wrapping token.
 ROOT_TOKEN_PATH = "auth/token/root"  # noqa: S105  # The path of initial and generated root tokens, which have no lease.
 _FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
-_BOUND_CIDRS_FORMAT = (
-    3  # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
-)
+# The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
+_BOUND_CIDRS_FORMAT = 3
 _ROLE_FORMAT = 4  # The format of entries with a role or an entity, whose limits an earlier version would not apply.
 _OPTIONAL = ("bound_cidrs", "internal_meta", "role", "entity_id")
 
@@ -109,8 +108,10 @@ _FIELDS = frozenset(item.name for item in fields(TokenEntry)) - {"more"}
 
 @dataclass(slots=True)
 class Client:
-    """An authenticated caller: its token's entry and salted ID, and whether this request is the token's last use
-    (`spent`). `identity_policies` is set when its permissions are checked.
+    """An authenticated caller: its token's entry and salted ID.
+
+    `spent` says whether this request is the token's last use. `identity_policies` is set when its permissions are
+    checked.
     """
 
     entry: TokenEntry

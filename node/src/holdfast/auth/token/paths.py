@@ -383,9 +383,7 @@ def _caller(request: AuthRequest) -> Client:
 
 
 def _check_request(request: AuthRequest, role: Record | None) -> None:
-    """Raise ApiError 400 if a request for a new token uses an unsupported feature, or one that needs sudo without
-    it.
-    """
+    """Raise ApiError 400 if a token request uses an unsupported feature, or one that needs sudo without it."""
     data, sudo = request.data, request.sudo
     kind = "service" if role is not None and roles.forces_service(role) else fields.string(data, "type")
     if kind not in ("", "service"):

@@ -75,8 +75,7 @@ class Revocations:
         self._expiries.drop(salted)
 
     async def keys_of(self, salted: str, entry: TokenEntry, *, cubbyhole: bool = True) -> list[str]:
-        """Return the storage keys to delete with a token: its accessor index, its cubbyhole's keys and, last, its
-        entry.
+        """Return the keys to delete with a token: its accessor index, its cubbyhole's keys and, last, its entry.
 
         The key that records it as a child of its parent is not included.
         """
@@ -267,8 +266,9 @@ class Revocations:
                 await self._records.store(token)
 
     async def _remove(self, tokens: list[_Token]) -> None:
-        """Delete revoked or expired tokens from storage, after deleting their descendants or turning their children
-        into orphans.
+        """Delete revoked or expired tokens from storage.
+
+        First delete their descendants, or turn their children into orphans.
         """
         for token in tokens:
             if token.entry.num_uses == RELEASING:

@@ -54,9 +54,7 @@ class TokenStore:
         self.revocations.forget()
 
     async def find(self, salted: str) -> TokenEntry | None:
-        """Return a token's entry, or None if it or an ancestor has expired, was revoked, or came from a disabled
-        mount.
-        """
+        """Return a token's entry, or None if it or an ancestor expired, was revoked, or is from a disabled mount."""
         entry = await self._records.cached(salted)
         if entry is None or entry.num_uses < 0 or entry.expired():
             return None
@@ -166,8 +164,9 @@ class TokenStore:
         raise ApiError(409, "the token is being used by too many requests at once; try again")
 
     async def create(self, token: str, entry: TokenEntry) -> str:
-        """Store a new token and return its salted ID. Raises ApiError 400 if the ID is taken or the parent is no longer
-        valid.
+        """Store a new token and return its salted ID.
+
+        Raises ApiError 400 if the ID is taken or the parent is no longer valid.
         """
         salted = self.salted(token)
         if not await self._created(salted, entry):
@@ -210,8 +209,9 @@ class TokenStore:
         puts: Mapping[str, bytes],
         deletes: Collection[str],
     ) -> None:
-        """Store a new token that has no parent, in one transaction with the caller's own `conditions`, `puts` and
-        `deletes`.
+        """Store a new token that has no parent.
+
+        The same transaction includes the caller's own `conditions`, `puts` and `deletes`.
         """
         salted = self.salted(token)
         await self._barrier.transaction(conditions, {**puts, **self._records.values(salted, entry)}, deletes)

@@ -53,9 +53,7 @@ class Election:
         self.deadline = min(self.deadline, end)
 
     def defer(self, now: float) -> None:
-        """Postpone the election, because another server is about to campaign and two candidates would split the
-        vote.
-        """
+        """Postpone the election, because another server is about to campaign and the vote would be split."""
         self.deadline = max(self.deadline, now + self.timeout * (0.25 + 0.25 * self._random.random()))
 
     def heard(self, now: float) -> None:
@@ -67,14 +65,16 @@ class Election:
         self.reset(now)
 
     def forget_leader(self) -> None:
-        """Allow this server to grant votes at once, after the leader transferred leadership or this server stepped
-        down.
+        """Allow this server to grant votes at once.
+
+        This is called after the leader transferred leadership or this server stepped down.
         """
         self._heard = float("-inf")
 
     def sticky(self, now: float) -> bool:
-        """Return whether a leader was heard from within the minimum election timeout, so that this server refuses to
-        vote.
+        """Return whether a leader was heard from within the minimum election timeout.
+
+        If so, this server refuses to vote.
         """
         return now - self._heard < self.timeout
 

@@ -28,11 +28,11 @@ from holdfast.consensus.types import (
 )
 
 if TYPE_CHECKING:
+    # `RaftState` creates and owns the `Leadership`, which needs its owner's class only for an annotation.
     from holdfast.consensus.raft.state import RaftState
 
-_MAX_APPENDS_PER_STEP = (
-    4  # per follower and step, to keep the event loop responsive; the responses trigger the next step
-)
+# Per follower and step, to keep the event loop responsive. The responses trigger the next step.
+_MAX_APPENDS_PER_STEP = 4
 
 
 class Leadership:
@@ -192,8 +192,7 @@ class Leadership:
             self._begin_round(now)
 
     def _begin_round(self, now: float) -> None:
-        """Send a round of heartbeats to confirm this server's leadership for the waiting reads, unless one is in
-        flight.
+        """Send a round of heartbeats to confirm leadership for the waiting reads, unless one is in flight.
 
         Only the voters that responded fastest last time are asked at first. `replicate` asks all followers if that
         takes too long.
@@ -222,8 +221,7 @@ class Leadership:
         return (not self.progress or self.lease.valid(now)) and self.raft.commit >= self.noop_index
 
     def confirm_reads(self) -> None:
-        """Let waiting reads proceed once a quorum has acknowledged the heartbeat that confirms this server's
-        leadership.
+        """Let waiting reads proceed once a quorum has acknowledged the heartbeat that confirms leadership.
 
         Also extend the leader lease, during which reads need no such heartbeat.
         """
@@ -303,9 +301,7 @@ class Leadership:
             self._restores[(peer, restore.file)] = Sender(restore.file, restore.size, restore.sha256)
 
     def restore_held(self) -> bool:
-        """Return whether a quorum of voters has a verified, durable copy of the snapshot file that is being
-        restored.
-        """
+        """Return whether a quorum of voters has a verified, durable copy of the snapshot being restored."""
         if self.restore is None:
             return False
         name = self.restore.file
@@ -363,9 +359,7 @@ class Leadership:
             progress.on_reject(ack.prev, ack.index)
 
     def on_heartbeat_ack(self, peer: str, ack: HeartbeatAck, now: float) -> None:
-        """Record the health that a follower reports in a heartbeat response, and release the reads that this
-        confirms.
-        """
+        """Record the health in a follower's heartbeat response, and release the reads that this confirms."""
         progress = self.progress.get(peer)
         if progress is None or ack.seq < progress.from_seq:
             return

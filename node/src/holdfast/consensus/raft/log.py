@@ -128,9 +128,7 @@ class RaftLog(JournalBase):
         return self._entries[index - self._entries[0].index]
 
     def slice(self, start: int, max_bytes: int) -> list[Entry]:
-        """Return as many Raft log entries from index `start` on as fit in `max_bytes`, but at least one if there is
-        any.
-        """
+        """Return as many entries from index `start` on as fit in `max_bytes`, but at least one if there is any."""
         position = start - self._entries[0].index
         taken, size = position, 0
         while taken < len(self._entries):

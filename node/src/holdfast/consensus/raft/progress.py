@@ -118,8 +118,9 @@ class Progress:
             self.moved_at = now
 
     def on_applied(self, applied: int, commit: int, now: float) -> None:
-        """Record the highest log index that the follower has `applied`, to measure how long it lags behind the leader's
-        `commit`.
+        """Record the highest log index that the follower has `applied`.
+
+        This measures how long it lags behind the leader's `commit`.
         """
         self.applied = applied
         if applied >= self._apply_end:
@@ -171,9 +172,7 @@ class Progress:
         return self.next <= last_index and len(self.inflight) < timing.max_inflight
 
     def commit_due(self, commit: int, last_index: int, now: float, timing: Timing) -> bool:
-        """Return whether to send this follower an Append without entries, only to tell it the leader's new commit
-        index.
-        """
+        """Return whether to send this follower an empty Append, only to tell it the leader's new commit index."""
         return (
             self.mode is Mode.REPLICATE
             and self.commit_sent < commit

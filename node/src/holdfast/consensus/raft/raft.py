@@ -204,8 +204,9 @@ class Raft(StateFiles):
             self.leadership.read(done, self.clock())
 
     def ask_index(self, done: Callable[[bool], None]) -> None:
-        """Call `done(True)` once a read on this follower is linearizable, or `done(False)` if the leader does not
-        confirm that.
+        """Call `done(True)` once a read on this follower is linearizable.
+
+        Call `done(False)` if the leader does not confirm that.
         """
         self.questions.add(done)
         self._ask(self.clock())
@@ -430,8 +431,7 @@ class Raft(StateFiles):
         self._believe_removal(peer == self.leader_id or not self.election.sticky(now))
 
     def _believe_removal(self, trusted: bool) -> None:
-        """Mark this server as removed from the cluster if a peer has said so, unless this server knows of a later
-        change.
+        """Mark this server as removed if a peer has said so, unless this server knows of a later change.
 
         Only a former member can have been removed. While a leader is in contact, a notice from another member is
         deferred, because it may date from before this server was wiped and added again under the same ID. The notice is

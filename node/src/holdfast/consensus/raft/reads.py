@@ -39,15 +39,12 @@ class PendingReads:
 
     @property
     def wants_round(self) -> bool:
-        """Return whether reads are waiting for a round of heartbeats to confirm the leader, and no round is in
-        flight.
-        """
+        """Return whether reads wait for a round of heartbeats to confirm the leader, and none is in flight."""
         return bool(self._waiting) and self._round is None
 
     @property
     def round_seq(self) -> int | None:
-        """Return the number of the heartbeat that a quorum must acknowledge before the current batch of reads may
-        proceed.
+        """Return the number of the heartbeat that a quorum must acknowledge before the current reads proceed.
 
         Return None if no batch is waiting for that.
         """
@@ -166,14 +163,13 @@ class Lease:
             self.until = sent.popleft()[1] + self.duration
 
     def end(self) -> None:
-        """Disable the leader lease for the rest of this term, so that reads must confirm leadership with heartbeats
-        again.
+        """Disable the leader lease for the rest of this term.
+
+        Reads must then confirm leadership with heartbeats again.
         """
         self.duration, self.until = 0.0, float("-inf")
         self._sent.clear()
 
     def valid(self, now: float) -> bool:
-        """Return whether the leader lease still runs, so that the leader can serve reads without confirming its
-        leadership.
-        """
+        """Return whether the leader lease still runs, so that reads need no confirmation of leadership."""
         return now < self.until

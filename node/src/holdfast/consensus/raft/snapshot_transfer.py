@@ -65,9 +65,7 @@ class Sender:
         return chunks
 
     def on_ack(self, ack: ChunkAck, now: float) -> None:
-        """Update the progress of sending a snapshot or restore file, from the byte offset that the receiving server
-        reported.
-        """
+        """Update the progress of sending a snapshot or restore file, from the receiver's byte offset."""
         self.full = ack.full
         if ack.full:  # keep asking, because space may become free
             return
@@ -87,8 +85,9 @@ class Sender:
             self._sent_at = now
 
     def lost(self) -> None:
-        """Forget how much of the snapshot or restore file the receiver has, so that it is asked again after a broken
-        connection.
+        """Forget how much of the snapshot or restore file the receiver has.
+
+        It is then asked again after a broken connection.
         """
         self.acked, self._lower_ack = -1, None
         self._sent_at = float("-inf")
@@ -119,8 +118,9 @@ class Receiver:
 
     @property
     def resuming(self) -> bool:
-        """Return whether the partial file of an interrupted snapshot transfer is still being hashed, before the
-        transfer resumes.
+        """Return whether the partial file of an interrupted snapshot transfer is still being hashed.
+
+        The transfer resumes after that.
         """
         return self._left > 0
 
@@ -135,9 +135,7 @@ class Receiver:
             self._created = self._left > 0
 
     def resume(self, disk: Disk) -> None:
-        """Hash the next piece of the partial file that an interrupted transfer left, so that the transfer can
-        resume.
-        """
+        """Hash the next piece of the partial file that an interrupted transfer left, in order to resume it."""
         data = disk.read(self.part, self.offset, min(self._left, _REHASH_BYTES))
         if not data:  # the file is shorter than expected
             self._left = 0

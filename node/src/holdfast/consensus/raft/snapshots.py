@@ -21,9 +21,8 @@ from holdfast.consensus.wal.resource_errors import is_shortage
 
 logger = logging.getLogger("holdfast.raft")
 
-_UNCLAIMED_RESTORE_TTL_S = (
-    600.0  # how long to keep a restore file that no entry refers to; the leader may be about to log one
-)
+# How long to keep a restore file that no entry refers to; the leader may be about to log one.
+_UNCLAIMED_RESTORE_TTL_S = 600.0
 _STATE_SHARE = 8  # the log may grow to the state's size divided by this before the next snapshot
 _RETRY_DELAY_S = 10.0  # delay before retrying a failed snapshot
 _FILE = re.compile(r"(snap|restore)-[0-9a-z-]{1,100}\.state")
@@ -152,9 +151,7 @@ class StateFiles(Voting):
             self.machine.begin_restore(*self._restoring)
 
     def loading(self) -> bool:
-        """Return whether the key-value state is being replaced from a snapshot or restore file that is already on this
-        server.
-        """
+        """Return whether the key-value state is being replaced from a local snapshot or restore file."""
         return self._replacing and (self._restoring is None or self._has(self._restoring[2].file))
 
     def restored(self, index: int) -> None:
@@ -306,8 +303,7 @@ class StateFiles(Voting):
         self._when_durable(peer, t.Ack(self.current_term, m.seq, True, snapshot.index, snapshot.index))
 
     def _adopt(self, peer: str, snapshot: Snapshot) -> None:
-        """Load the leader's snapshot instead of applying a snapshot restore (RESTORE entry) whose file no server has
-        any more.
+        """Load the leader's snapshot instead of applying a RESTORE entry whose file no server has any more.
 
         The snapshot already includes that restore. Log entries after the snapshot are kept.
         """

@@ -269,8 +269,9 @@ class RaftState(SyncObjAdapter):
                 callback(None, UNKNOWN)
 
     def _forget_callbacks(self, index: int) -> None:
-        """Tell the callers waiting for log entries up to `index` that the outcome is unknown, because a snapshot
-        replaced those entries.
+        """Tell the callers waiting for log entries up to `index` that the outcome is unknown.
+
+        A snapshot has replaced those entries.
         """
         for position in [i for i in self.callbacks if i <= index]:
             for _, callback in self.callbacks.pop(position):

@@ -35,8 +35,9 @@ log = logging.getLogger("holdfast.raft")
 
 
 class Driver:
-    """The runner of a Raft server, which schedules `Raft.step` on the event loop and writes the write-ahead log in a
-    thread.
+    """The runner of a Raft server.
+
+    It schedules `Raft.step` on the event loop and writes the write-ahead log in a thread.
 
     It calls `after_step` after every step.
     """
@@ -114,9 +115,7 @@ class Driver:
         self.flush_now()
 
     def flush_now(self) -> None:
-        """Pass the buffered write-ahead log records to the writer thread, unless it is still writing the previous
-        batch.
-        """
+        """Pass the buffered write-ahead log records to the writer thread, unless it is busy with a batch."""
         if not self._flushing:
             self._commit_noted = 0.0
             self._flushing = True
@@ -208,8 +207,9 @@ class Driver:
 
 
 def _failure(action: Callable[..., None], *arguments: Batch) -> str:
-    """Run a write-ahead log operation and return its error message, or "" on success or a temporary resource
-    shortage.
+    """Run a write-ahead log operation and return its error message.
+
+    Return "" on success or a temporary resource shortage.
     """
     try:
         action(*arguments)

@@ -34,9 +34,8 @@ from holdfast.state.records import decode_entries
 log = logging.getLogger("holdfast.raft")
 
 _REPLACE_WAIT_S = 1.0  # how long a request waits while the state is replaced; a small state loads within this time
-_LOAD_RETRY_TIMEOUT_S = (
-    60.0  # how long a load is retried during a resource shortage, since the old state is already gone
-)
+# How long a load is retried during a resource shortage, since the old state is already gone.
+_LOAD_RETRY_TIMEOUT_S = 60.0
 _M_ARENA_MAX = -8
 _Load = Callable[[Callable[[], None]], Iterator[tuple[str, Value]]]
 
@@ -91,8 +90,9 @@ class StateMachine:
 
     @property
     def replacing(self) -> bool:
-        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until
-        then.
+        """Return whether a snapshot is being loaded in place of the key-value state.
+
+        The state cannot be read until then.
         """
         return not self._whole.is_set()
 

@@ -84,8 +84,9 @@ class PeerHealth:
         return leading is not None and node_id in leading.progress and leading.progress[node_id].eligible
 
     def hello_of(self, node_id: str) -> Hello | None:
-        """Return the latest hello (self-description) of server `node_id`, which may be this server, or None if it is
-        unknown.
+        """Return the latest hello (self-description) of server `node_id`, or None if it is unknown.
+
+        `node_id` may be this server.
         """
         hello = self._transport.hello
         return hello if node_id == hello.node_id else self._transport.peers.get(node_id)

@@ -37,8 +37,9 @@ class Proposals:
         self._writes = Deadlines(WRITE_TIMEOUT, _unconfirmed)
 
     def write(self, proposal: Any, size: int) -> asyncio.Future[int | str]:
-        """Submit one write to Raft and return a future for its result. state/machine.py defines the format of
-        `proposal`.
+        """Submit one write to Raft and return a future for its result.
+
+        state/machine.py defines the format of `proposal`.
 
         Raises NotLeaderError. The future can fail with NotLeaderError or UnknownOutcomeError.
         """

@@ -237,9 +237,7 @@ class Replica:
     # --- Raft's observer ---
 
     def state_changed(self) -> None:
-        """Note that the leader, term or configuration changed, so that the `changed` callback runs after this Raft
-        step.
-        """
+        """Note that the leader, term or configuration changed, so that `changed` is called after this Raft step."""
         self._changes = True
 
     def was_removed(self) -> None:
@@ -268,9 +266,7 @@ class Replica:
         self.transport.addresses = known or dict(self._credentials.addresses if self._credentials else {})
 
     def _next_snapshot(self) -> int:
-        """Return the estimated size in bytes of a snapshot of the current state, or 0 while a snapshot is being
-        written.
-        """
+        """Return the estimated size in bytes of a snapshot of the current state, or 0 while one is being written."""
         return 0 if self.raft.saving else self.machine.state.size + _RECORD_OVERHEAD_BYTES * len(self.machine.state)
 
     def _state_fits(self) -> bool:
@@ -359,8 +355,9 @@ class Replica:
 
     @property
     def written(self) -> int:
-        """Return the index of the last applied log entry that wrote a key under one of the prefixes in the
-        constructor's `kept`.
+        """Return the index of the last applied log entry that wrote a key under a tracked prefix.
+
+        The prefixes are the constructor's `kept`.
         """
         return self.machine.state.written
 
@@ -371,8 +368,9 @@ class Replica:
 
     @property
     def replacing(self) -> bool:
-        """Return whether a snapshot is being loaded in place of the key-value state, which cannot be read until
-        then.
+        """Return whether a snapshot is being loaded in place of the key-value state.
+
+        The state cannot be read until then.
         """
         return self.machine.replacing
 
@@ -435,9 +433,7 @@ class Replica:
         return self.transport.hello.cluster_id
 
     def wrote(self, key: str) -> bool:
-        """Return whether the storage key `key` exists, or may be written by a Raft log entry because that entry
-        mentions it.
-        """
+        """Return whether the storage key `key` exists, or may be written by a Raft log entry that mentions it."""
         known = self.machine.state.get(key) is not None
         return known or any(key.encode() in entry.command for entry in self.raft.log[0:])
 
@@ -456,8 +452,9 @@ class Replica:
         }
 
     def freeze(self) -> tuple[Frozen, int, int, int]:
-        """Return a point-in-time view of the key-value state for a snapshot, with its log index, its term, and the log
-        index of the cluster configuration at that point.
+        """Return a point-in-time view of the key-value state for a snapshot.
+
+        It comes with its log index, its term, and the log index of the cluster configuration at that point.
 
         Pass the view to `fsm.release` afterwards. Raises ReplacingError.
         """
@@ -529,8 +526,9 @@ class Replica:
 
     @property
     def leader_answers(self) -> bool:
-        """Return whether this follower can request a read index: the leader is connected and its version supports
-        that.
+        """Return whether this follower can request a read index.
+
+        It can if the leader is connected and its version supports that.
         """
         leader = self.raft.leader_id
         if leader is None or not self.transport.connected(leader):

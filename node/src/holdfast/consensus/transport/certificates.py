@@ -54,9 +54,7 @@ class Port(Protocol):
         """Use these TLS contexts for new connections on the cluster port."""
 
     def renew(self) -> None:
-        """Reconnect to all other servers, because the certificates of the current connections may no longer be
-        trusted.
-        """
+        """Reconnect to all other servers, because the certificates in use may no longer be trusted."""
 
 
 class Certificates:

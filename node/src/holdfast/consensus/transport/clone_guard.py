@@ -50,14 +50,14 @@ class CloneGuard:
         self._told[peer] = (clock.now(), {name: (life, age / 1000) for name, (life, age) in said.items()})
 
     def forget(self, peer: str) -> None:
-        """Drop a disconnected peer's list of the server processes that it was connected to, which is used to detect
-        cloned servers.
+        """Drop a disconnected peer's list of the server processes that it was connected to.
+
+        The list is used to detect cloned servers.
         """
         self._told.pop(peer, None)
 
     def other(self, name: str, life: int, age: float = 0.0) -> bool:
-        """Return whether any peer is connected to a second process, such as a cloned server, that uses the node ID
-        `name`.
+        """Return whether any peer is connected to a second process, such as a clone, with the node ID `name`.
 
         `life` is the random number that identifies the expected process. Only connections older than `age` seconds
         count.

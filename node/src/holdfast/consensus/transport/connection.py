@@ -86,9 +86,7 @@ class Connection(asyncio.Protocol):
         self._timer = asyncio.get_running_loop().call_later(HELLO_TIMEOUT, self.refuse, "no hello in time")
 
     def data_received(self, data: bytes) -> None:
-        """Split the bytes received from another server into frames, and pass each to the transport that owns this
-        connection.
-        """
+        """Split the bytes received from another server into frames, and pass each to this connection's transport."""
         if self.transport.is_closing():
             return
         self.heard = asyncio.get_running_loop().time()
@@ -127,16 +125,15 @@ class Connection(asyncio.Protocol):
         self.send(HELLO, self._owner.hello.pack())
 
     def hand_over(self, protocol: StreamConnection) -> None:
-        """Switch this cluster connection to carrying forwarded requests: `protocol` receives all frames after the
-        current one.
+        """Switch this cluster connection to carrying forwarded requests.
+
+        `protocol` receives all frames after the current one.
         """
         self._stop_timer()
         self._next = protocol
 
     def greeted(self, hello: Hello) -> None:
-        """Complete the handshake: store the peer's validated hello, and lift the small frame size limit that applied
-        until now.
-        """
+        """Complete the handshake: store the peer's validated hello, and lift the initial small frame size limit."""
         self.hello, self.since = hello, asyncio.get_running_loop().time()
         self._cutter.limit = codec.MAX_FRAME
         self._stop_timer()
@@ -165,8 +162,9 @@ class Connection(asyncio.Protocol):
         return size
 
     def refuse(self, why: str, message: Message | None = None) -> None:
-        """Reject the peer of this cluster connection: log the reason `why`, send it `message` if given, and close the
-        connection.
+        """Reject the peer of this cluster connection.
+
+        Log the reason `why`, send it `message` if given, and close the connection.
         """
         refusals.note(self.peer, str(self.transport.get_extra_info("peername")), why)
         if message is None:

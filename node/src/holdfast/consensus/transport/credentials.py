@@ -102,8 +102,9 @@ def _write(folder: Path, name: str, text: str) -> None:
 
 
 def trust(folder: Path, ca_pem: str) -> Credentials:
-    """Replace the trusted CAs in this server's stored credentials for the cluster port, and return the updated
-    credentials.
+    """Replace the trusted CAs in this server's stored credentials for the cluster port.
+
+    Return the updated credentials.
 
     Fields that a newer version stored are preserved. Raises OSError or WalError.
     """
@@ -138,8 +139,9 @@ def confirm(folder: Path) -> None:
 
 
 def revoke(folder: Path) -> None:
-    """Mark this server's cluster credentials as unconfirmed, so that it can start without its Raft data once that is
-    deleted.
+    """Mark this server's cluster credentials as unconfirmed.
+
+    It can then start without its Raft data once that is deleted.
 
     Raises OSError.
     """

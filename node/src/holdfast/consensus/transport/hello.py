@@ -80,9 +80,7 @@ class Hello:
         return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, answers, known, term)
 
     def check(self, peer: str, cluster_id: str) -> None:
-        """Raise WireError unless this hello has the node ID `peer`, taken from the certificate, and the given
-        `cluster_id`.
-        """
+        """Raise WireError unless this hello has the node ID `peer` from the certificate, and this `cluster_id`."""
         if self.node_id != peer:
             raise codec.WireError(f"a peer calls itself {self.node_id}, but has the certificate of {peer}")
         if self.cluster_id != cluster_id:

@@ -45,8 +45,9 @@ class PeerMap:
         self._places[peer] = places
 
     def forget(self, peer: str) -> None:
-        """Drop the list of servers that `peer` was connected to, and the addresses it gave for them, because it has
-        disconnected.
+        """Forget what `peer` reported, because it has disconnected.
+
+        This drops the list of servers that it was connected to, and the addresses it gave for them.
         """
         self._links.pop(peer, None)
         self._places.pop(peer, None)

@@ -218,8 +218,9 @@ class Pool:
         self._outdated: set[ClientConnection] = set()
 
     def renew(self) -> None:
-        """Retire the current connections after a certificate change: close idle ones now, and busy ones after their
-        request.
+        """Retire the current connections after a certificate change.
+
+        Close idle ones now, and busy ones after their request.
         """
         self._outdated = self._connections - set(self._idle)
         for connection in list(self._idle):
@@ -300,8 +301,7 @@ class Pool:
                 waiter.set_exception(StreamError(reason, sent=False))
 
     def release(self, connection: ClientConnection) -> None:
-        """Give a connection whose forwarded request has ended to the next waiting request, or keep it in the pool as
-        idle.
+        """Give a connection whose forwarded request has ended to the next waiting request, or to the idle pool.
 
         It is closed instead if it predates a certificate change.
         """

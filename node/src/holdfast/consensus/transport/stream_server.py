@@ -26,9 +26,8 @@ from holdfast.consensus.types import NotLeaderError
 
 Handler = Callable[[bytes, AsyncIterator[bytes]], Awaitable[tuple[bytes, AsyncIterator[bytes]]]]
 _IDLE_TIMEOUT_S = 90.0  # idle time before a connection closes; longer than the client's idle timeout
-_RENEWAL_GRACE_S = (
-    3600.0  # time for running requests to finish after a renewal; clients switch connections much earlier
-)
+# Time for running requests to finish after a renewal; clients switch connections much earlier.
+_RENEWAL_GRACE_S = 3600.0
 _DRAIN_TIMEOUT_S = 10.0  # time for the rest of a request to arrive after its response was sent
 
 log = logging.getLogger("holdfast.cluster")

@@ -82,8 +82,9 @@ class IncomingBody:
         self._close()
 
     def fail(self, error: Exception) -> None:
-        """Abort an incomplete request or response body: drop its unread data, and raise `error` in the code that
-        iterates over it.
+        """Abort an incomplete request or response body.
+
+        Drop its unread data, and raise `error` in the code that iterates over it.
         """
         if not self._ended:
             self._error = error
@@ -91,9 +92,7 @@ class IncomingBody:
             self._close()
 
     def discard(self) -> None:
-        """Drop the rest of a request or response body, including data that arrives later, because it is no longer
-        needed.
-        """
+        """Drop the rest of an unneeded request or response body, including data that arrives later."""
         self._pieces.clear()
         self._close()
 
@@ -233,9 +232,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
             raise WireError(f"the peer sent an unexpected frame of kind {kind}")
 
     def flow(self, full: bool) -> None:
-        """Pause reading from the connection while the buffer of the incoming body is `full`, and resume reading
-        otherwise.
-        """
+        """Pause reading from the connection while the buffer of the incoming body is `full`, and resume otherwise."""
         if full == self._reading_paused or self.transport.is_closing():
             return
         self._reading_paused = full

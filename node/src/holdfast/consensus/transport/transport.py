@@ -192,9 +192,7 @@ class Transport:
         return transport
 
     async def unreachable(self, peer: str, address: str) -> str:
-        """Return why `peer` cannot be reached at `address` (host:port), or "" if it responds with a valid
-        certificate.
-        """
+        """Return why `peer` cannot be reached at `address` (host:port), or "" if it presents a valid certificate."""
         try:
             transport = await self._connect(asyncio.Protocol, address)
         except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:
@@ -357,9 +355,7 @@ class Transport:
         return None
 
     def _disconnect_clones(self) -> None:
-        """Disconnect each peer whose node ID is in use by another process that has been connected to the cluster for
-        longer.
-        """
+        """Disconnect each peer whose node ID is in use by a process that has been connected for longer."""
         for peer, connections in list(self._connections.items()):
             life, age = self._process_of(peer)
             if life and self._lives.other(peer, life, age):

@@ -21,9 +21,8 @@ _RECHECK_INTERVAL_S = 0.05  # minimum age of the last check before a write that 
 _RESERVE_BYTES = 64 * 1024 * 1024  # bytes that stay free, or a twentieth of the disk if that is less
 _ENTRY_OVERHEAD_BYTES = 256  # bytes per entry in addition to its payload
 DELETION_RESERVE_BYTES = 2 * 1024 * 1024  # bytes of log kept free for a few thousand deletions
-_SNAPSHOT_SPACE_GRACE_S = (
-    5.0  # how long space for the next snapshot may be missing, because an old one is deleted gradually
-)
+# How long space for the next snapshot may be missing, because an old one is deleted gradually.
+_SNAPSHOT_SPACE_GRACE_S = 5.0
 
 
 def spare(free: int, total: int) -> int:

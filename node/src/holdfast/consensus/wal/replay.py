@@ -159,8 +159,9 @@ def _resume(disk: Disk, segment_size: int, scan: _Scan, file: TailMarkerFile) ->
 
 
 def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
-    """Raise CorruptionError if the write-ahead log is shorter than its tail marker `newest` says, so that entries were
-    lost.
+    """Raise CorruptionError if the write-ahead log is shorter than its tail marker `newest` says.
+
+    That means that entries were lost.
     """
     name = segment_name(newest.sequence)
     last, end = (segments[-1].sequence, segments[-1].end) if segments else (0, 0)

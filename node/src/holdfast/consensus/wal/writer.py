@@ -156,9 +156,8 @@ class Wal:
         self._taken = head.copy()  # state after every batch taken so far
         self._buffer: list[tuple[int, bytes]] = []
         self._buffered = 0
-        self._under_way = (
-            0  # bytes taken but not yet written; only one batch is in flight, so only one side changes this at a time
-        )
+        # Bytes taken but not yet written; only one batch is in flight, so only one side changes this at a time.
+        self._under_way = 0
         self._drop_below = 0
         self.lsn = 0
         self._segments = segments
@@ -202,8 +201,9 @@ class Wal:
         return self.append(COMMIT, U64.pack(index))
 
     def leader_commit(self, index: int) -> int:
-        """Buffer a write-ahead log record of the commit index that a leader reported, which may be beyond this server's
-        last entry.
+        """Buffer a write-ahead log record of the commit index that a leader reported.
+
+        The index may be beyond this server's last entry.
         """
         self._head.leader_commit = index
         return self.append(LEADER_COMMIT, U64.pack(index))
@@ -384,8 +384,9 @@ class Wal:
         self._newest.write(TailMarker(segment.sequence, segment.end, segment.size))
 
     def _drop(self, index: int) -> None:
-        """Delete the write-ahead log's oldest segment files, whose entries are all below `index`, keeping a few for
-        reuse.
+        """Delete the write-ahead log's oldest segment files, whose entries are all below `index`.
+
+        A few are kept for reuse.
         """
         changed = False
         kept = SPARES if self._disk.free() >= MARGIN else 1  # a nearly full disk needs the space for a snapshot

@@ -108,9 +108,7 @@ class AuditTable:
         return self._stored.entries
 
     def salt(self, path: str) -> Salt | None:
-        """Return the key (salt) with which the audit device at `path` hashes values, or None if there is no such
-        device.
-        """
+        """Return the key (salt) with which the audit device at `path` hashes values, or None if there is none."""
         return next((self._stored.salts.get(entry.uuid) for entry in self.entries if entry.path == path), None)
 
     async def load(self, barrier: Barrier) -> None:

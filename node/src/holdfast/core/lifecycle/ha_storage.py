@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Bootstrap and join for a Raft cluster that is used only as `ha_storage`, next to shared data storage
-(reference/api.md: Bootstrap).
+"""Bootstrap and join for a Raft cluster that is used only as `ha_storage`, next to shared data storage.
+
+The manual has the details (reference/api.md: Bootstrap).
 """
 
 from __future__ import annotations

@@ -92,9 +92,7 @@ def parse_params(params: dict[str, Any], kind: str) -> tuple[SealConfig, SealCon
 
 @dataclass(slots=True)
 class InitialState:
-    """The initial storage entries of a new cluster, and the secrets that are returned only once, to the caller of
-    init.
-    """
+    """The initial storage entries of a new cluster, and the secrets that init returns only once."""
 
     values: dict[str, bytes] = field(repr=False)
     shares: list[bytes] = field(repr=False)  # The unseal keys or, with auto-unseal, the recovery keys.

@@ -55,9 +55,7 @@ class Loader:
         return self._replaced or not self._loaded
 
     def current(self) -> bool:
-        """Return whether the in-memory keyring and mount tables are up to date and were loaded since the last leader
-        change.
-        """
+        """Return whether the keyring and mount tables are current, and were loaded since the last leader change."""
         return not (self._wanted or self.empty) and (self._ha is None or self._term == self._ha.term)
 
     def follows(self) -> bool:
@@ -120,8 +118,9 @@ class Loader:
                 task.cancel()
 
     async def _watch(self) -> None:
-        """Poll for new keys on a standby even if it gets no requests, because key upgrade records are eventually
-        deleted.
+        """Poll for new keys on a standby even if it gets no requests.
+
+        This is needed because key upgrade records are eventually deleted.
         """
         barrier = self._opened.barrier
         while not self._ended:

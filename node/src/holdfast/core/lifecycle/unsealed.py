@@ -350,8 +350,7 @@ class UnsealedState:
         self.barrier.close()
 
     def _trusted(self, stored: ClusterCa | None) -> ClusterCa | None:
-        """Return the cluster port's CA, either the `stored` one or the one in memory, whichever the cluster trusts, or
-        None.
+        """Return the cluster port's CA that the cluster trusts: the `stored` one, the one in memory, or None.
 
         After a forced snapshot restore, the stored CA may belong to another cluster.
         """
@@ -360,8 +359,9 @@ class UnsealedState:
         return next((candidate for candidate in known if candidate.trusted_by(trusted)), None) if trusted else None
 
     def start(self) -> None:
-        """Start the leader's background tasks, such as autopilot, key and CA rotation, token expiry and unfinished
-        changes to mounts.
+        """Start the leader's background tasks.
+
+        They include autopilot, key and CA rotation, token expiry and unfinished changes to mounts.
         """
         self.stop()
         contents = self._contents

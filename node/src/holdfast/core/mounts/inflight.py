@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tracking of writes in progress, so that deleting a mount or a cubbyhole can wait for them and leave no data
-behind.
+"""Tracking of writes in progress, so that deleting a mount or a cubbyhole can wait for them.
+
+Otherwise the deletion could leave data behind.
 """
 
 from __future__ import annotations

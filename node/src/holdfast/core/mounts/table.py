@@ -107,9 +107,7 @@ class MountTable:
         self._keys: dict[str, str | None] = {}
 
     def adopt(self, mounts: Iterable[MountEntry], auth: Iterable[MountEntry]) -> None:
-        """Replace the in-memory secrets engines and auth methods with the stored entries that `read_tables`
-        returned.
-        """
+        """Replace the in-memory secrets engines and auth methods with the stored entries from `read_tables`."""
         self.mounts, self.auth = self._build_table(mounts), self._build_table(auth)
         self._keys = {}
 
@@ -220,9 +218,7 @@ class MountTable:
         return self.auth.holding(path, len(AUTH_PATH))
 
     def locate(self, path: str) -> tuple[Mount | None, MountRoute | None, Mapping[str, str]]:
-        """Return the mount that contains `path`, the matching route in its backend, and that route's path
-        parameters.
-        """
+        """Return the mount that contains `path`, the matching route in its backend, and the path's parameters."""
         mount = self.match_auth(path) if path[:5] == AUTH_PATH else self.mounts.holding(path)
         if mount is None or mount.engine is None:
             return mount, None, NO_PARAMS
@@ -354,8 +350,9 @@ class MountTable:
         return {FORMAT_MARKERS[since]: version}
 
     async def _still_current(self, key: str, version: Version) -> bool:
-        """Return whether a mount change that this server has just stored is still in storage, so that it may be applied
-        in memory.
+        """Return whether a mount change that this server has just stored is still in storage.
+
+        Only then may it be applied in memory.
 
         It is if `key` still has the written `version`, and is not if a snapshot restore has replaced the data. There is
         no await between the last check and the return.

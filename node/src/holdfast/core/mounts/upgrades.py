@@ -69,9 +69,7 @@ class MountUpgrades:
             self._table.copies.discard(copy.uuid)
 
     async def _copy(self, entry: MountEntry, copy: MountEntry, marked: Mapping[str, Version]) -> None:
-        """Convert all data of the mount `entry`, and store it as that of `copy`, provided that `marked` is
-        unchanged.
-        """
+        """Convert all data of the mount `entry`, and store it as that of `copy`, if `marked` is unchanged."""
         convert, start = ENGINES[entry.type].upgraded, len(entry.data)
         puts: list[tuple[str, bytes]] = []
         size = 0

@@ -42,9 +42,8 @@ from holdfast.logical.response import (
 from holdfast.storage.types import NotLeader, StorageError, Unavailable
 
 _ELECTION_WAIT_S = 1.0  # How long a request with an unknown token waits for a leader.
-_REPLACEMENT_WAIT_S = (
-    5.0  # How long it waits on a standby whose state is being replaced. The leader has finished by then.
-)
+# How long it waits on a standby whose state is being replaced. The leader has finished by then.
+_REPLACEMENT_WAIT_S = 5.0
 _POLL_INTERVAL_S = 0.05
 _NOT_AUDITED = (
     "no audit device has recorded this response; it is sent anyway, because the new keys in it are already in effect"

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Evaluation of ACL policies with OpenBao's matching and priority rules, without I/O (reference/api.md: Tokens and
-policies, Mounts).
+"""Evaluation of ACL policies with OpenBao's matching and priority rules, without I/O.
+
+The manual has the details (reference/api.md: Tokens and policies, Mounts).
 """
 
 from __future__ import annotations
@@ -245,8 +246,9 @@ class Acl:
         return operation not in _WITH_DATA or permission.permits_data(data, parameters)
 
     def needs_existence_check(self, operation: Operation, path: str) -> bool:
-        """Return whether the policy check has to know if `path` exists: its rule grants only one of "create" and
-        "update".
+        """Return whether the policy check has to know if `path` exists.
+
+        It does if the path's rule grants only one of "create" and "update".
         """
         if self.root or operation is not Operation.UPDATE:
             return False
@@ -269,9 +271,7 @@ class Acl:
         return permission is not None and "sudo" in permission.capabilities
 
     def capabilities(self, path: str) -> list[str]:
-        """Return the sorted capabilities on `path` for sys/capabilities: ["root"], ["deny"] or those that are
-        granted.
-        """
+        """Return the sorted capabilities on `path` for sys/capabilities: ["root"], ["deny"] or those granted."""
         if self.root:
             return ["root"]
         permission = self.find(self._paths.canonical(path, final_slash=True), listing=True)

@@ -107,9 +107,7 @@ def render_key_path(template: str, path: str, key: str) -> str:
 
 
 def check_filter(template: str) -> None:
-    """Raise ValueError if a policy's `list_scan_response_keys_filter_path` template is invalid or ignores the listed
-    key.
-    """
+    """Raise ValueError if a `list_scan_response_keys_filter_path` is invalid or ignores the listed key."""
     if render_key_path(template, "a/", "one") == render_key_path(template, "a/", "two"):
         raise ValueError("the template has no {{ .key }}, so it cannot filter the keys of a list response")
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The policy store, which keeps policies at sys/policy/<name> in the barrier and caches their compiled rules
-(reference/api.md: Mounts).
+"""The policy store, which keeps policies at sys/policy/<name> in the barrier and caches their compiled rules.
+
+The manual has the details (reference/api.md: Mounts).
 """
 
 from __future__ import annotations

@@ -72,8 +72,9 @@ class SealConfigCache:
             self._follow(lambda: True)
 
     def replaced(self) -> None:
-        """Reload the seal configuration in the background after the stored state was replaced, retrying until it
-        succeeds.
+        """Reload the seal configuration in the background after the stored state was replaced.
+
+        Retry until it succeeds.
         """
         self._states += 1
         self._follow(lambda: True)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Generation of a new root token from a quorum of unseal or recovery keys (OpenBao's API documentation:
-sys/generate-root-token).
+"""Generation of a new root token from a quorum of unseal or recovery keys.
+
+See OpenBao's API documentation: sys/generate-root-token.
 """
 
 from __future__ import annotations

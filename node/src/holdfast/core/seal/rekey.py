@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rekeying, which replaces the key shares and the root key (OpenBao's API documentation: sys/rotate/root,
-sys/rotate/recovery, sys/rekey).
+"""Rekeying, which replaces the key shares and the root key.
 
 One transaction stores all changes, including a new data key. The old shares are valid before it, and only the new ones
 after it. The other servers pick up the new keys automatically (barrier/key_upgrades.py) and need not be unsealed again.
+
+See OpenBao's API documentation: sys/rotate/root, sys/rotate/recovery, sys/rekey.
 """
 
 from __future__ import annotations
@@ -65,8 +66,9 @@ class RekeyConfig:
     verify: bool = False
 
     def check(self) -> None:
-        """Raise ApiError 400 if the rekey's number of shares, threshold, PGP keys and backup option are invalid or
-        inconsistent.
+        """Raise ApiError 400 if the rekey's settings are invalid or inconsistent.
+
+        They are the number of shares, the threshold, the PGP keys and the backup option.
         """
         problem = ""
         if self.shares < 1:
@@ -292,9 +294,7 @@ class Rekey:
             return True
 
     async def verify_again(self) -> None:
-        """Restart the verification of a rekey's new key shares with a new nonce, discarding the shares submitted so
-        far.
-        """
+        """Restart the verification of a rekey's new key shares with a new nonce, discarding those submitted."""
         async with self._one_at_a_time:
             if self.attempt is not None:
                 self.attempt.new_shares.reset()

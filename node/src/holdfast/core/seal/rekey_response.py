@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The final response of a rekey, which is stored for a day in case the client does not receive it
-(docs/decisions/0023).
+"""The final response of a rekey, which is stored for a day in case the client does not receive it.
 
 It is encrypted with the last key share and the rekey nonce, neither of which is stored. It does not depend on the
 barrier, so a sealed server can return it too.
+
+See docs/decisions/0023.
 """
 
 from __future__ import annotations

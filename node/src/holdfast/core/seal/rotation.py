@@ -92,9 +92,7 @@ class KeyRotation:
                     await self._wake.wait()
 
     async def _catch_up(self) -> None:
-        """Reload the keyring from storage, in case an interrupted write of it by this server was committed after
-        all.
-        """
+        """Reload the keyring from storage, in case this server's interrupted write was committed after all."""
         async with self._one_at_a_time:
             with contextlib.suppress(BarrierError):  # The state was replaced, and the loader deals with that.
                 await self._barrier.follow()
@@ -199,8 +197,9 @@ class KeyRotation:
                 await self._cluster.flush()
 
     async def _forget_upgrades(self) -> None:
-        """Delete the key upgrade records, which lead from one data key to the next, once all servers have them or after
-        a day.
+        """Delete the key upgrade records once all servers have them, or after a day.
+
+        These records lead from one data key to the next.
         """
         now = time.monotonic()
         state = self._cluster.autopilot_state() if self._cluster is not None else None

@@ -36,9 +36,8 @@ _MIGRATION_NEEDS_KEYS = (
 _RETRY_DELAY_S = 1.0  # Seconds before an unavailable seal is tried again.
 _LEADER_TIMEOUT_S = 2.0  # Seconds that an unseal request waits for a leader, or for a join, before it responds.
 _PEER_TIMEOUT_S = 0.3  # Seconds that it waits for enough peers to hold an election. They may all have just started.
-_STALL_TIMEOUT_S = (
-    10.0  # Seconds without new log entries after which the data of a joined cluster is considered complete.
-)
+# Seconds without new log entries after which the data of a joined cluster is considered complete.
+_STALL_TIMEOUT_S = 10.0
 POLL_INTERVAL_S = 0.05
 
 
@@ -60,16 +59,15 @@ class Unsealer:
 
     @property
     def changing(self) -> bool:
-        """Return whether a seal migration is pending: the configured seal differs from the cluster's, and both are
-        available.
+        """Return whether a seal migration is pending.
+
+        It is if the configured seal differs from the cluster's, and both are available.
         """
         config = self._config_cache.config
         return config is not None and self._seals.changes_from(config.type)
 
     def check_migration(self, cluster: RaftMembership | None, migrate: bool) -> None:
-        """Raise ApiError 400 if `migrate` is set without a pending seal migration, or is missing although one is
-        pending.
-        """
+        """Raise ApiError 400 if `migrate` is set without a pending seal migration, or is missing with one."""
         if migrate and not self.changing:
             raise ApiError(400, "no seal migration is in progress; leave migrate out")
         if migrate:

@@ -81,9 +81,7 @@ class Store(KeyEngine):
                 return Authority(records), version
 
     async def change(self, change: Callable[[Authority], T], more: Mapping[str, bytes] = {}) -> T:
-        """Apply `change` to the issuers and keys, commit them together with the entries `more`, and return its
-        result.
-        """
+        """Apply `change` to the issuers and keys, commit them with the entries `more`, and return its result."""
 
         async def attempt() -> T:
             authority, version = await self._load_authority()

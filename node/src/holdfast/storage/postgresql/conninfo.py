@@ -26,9 +26,7 @@ def conninfo(url: str) -> str:
         raise StorageError(_UNREADABLE) from None
 
     def said(*names: str) -> list[str]:
-        """Return the value of the first of these PostgreSQL options that the URL or a PG* variable sets, split at
-        commas.
-        """
+        """Return the first of these PostgreSQL options that the URL or a PG* variable sets, split at commas."""
         for name in names:
             value = str(given.get(name) or os.environ.get("PG" + name.upper()) or "")
             if value:

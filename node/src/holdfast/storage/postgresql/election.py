@@ -80,9 +80,7 @@ class Election:
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def stop(self) -> None:
-        """Leave the leader election: stop polling the leader lock in PostgreSQL, release it, and close the
-        connection.
-        """
+        """Leave the election: stop polling the leader lock in PostgreSQL, release it, and close the connection."""
         task, self._task = self._task, None
         if task is not None:
             task.cancel()
@@ -102,8 +100,9 @@ class Election:
         return self._leads
 
     def leads(self) -> tuple[str, int] | None:
-        """Return the (cluster ID, term) with which this server claims write access to the table, or None unless it
-        leads.
+        """Return the (cluster ID, term) with which this server claims write access to the table.
+
+        Return None unless this server leads.
         """
         return (GROUP, self.term) if self._leads else None
 

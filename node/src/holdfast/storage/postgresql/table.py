@@ -369,9 +369,7 @@ class PostgresTable:
         return Unavailable(STORAGE_REVERTED)
 
     def _ended(self) -> StorageError:
-        """Return the error for a call during which this process lost, or had to renew, its claim to write to the
-        table.
-        """
+        """Return the error for a call during which this process lost, or had to renew, its write claim on the table."""
         if self._leads is not None:
             return NotLeader("this server is not the leader")
         return TakenOver(self._replaced) if self._replaced else Unavailable(STORAGE_REVERTED)
@@ -490,8 +488,9 @@ class PostgresTable:
             self._me = name
 
     async def _claim_again(self) -> StorageError | None:
-        """Register this process as the table's writer under a new name, so that its SQL statements in flight can no
-        longer write.
+        """Register this process as the table's writer under a new name.
+
+        Its SQL statements in flight can then no longer write.
 
         Return None on success, or the error to raise if the database no longer names this process as the writer.
         """

@@ -40,9 +40,7 @@ class Autopilot:
         self._silent: dict[str, float] = {}  # server -> seconds without a response, excluding suspensions
 
     def led_since(self, now: float) -> None:
-        """Reset autopilot's record of how long each server has been silent, because this server has just become the
-        leader.
-        """
+        """Reset autopilot's record of how long each server has been silent, because this one was just elected."""
         self._since = self._began = self._ended = now
         self._silent = {}
 
@@ -71,8 +69,9 @@ class Autopilot:
         return watch.health()
 
     def _listen(self, servers: Mapping[str, pure.Health]) -> Mapping[str, pure.Health]:
-        """Return the health of `servers`, with the time since their last response reduced by any time this process was
-        paused.
+        """Return the health of `servers`.
+
+        The time since their last response is reduced by any time this process was paused.
 
         It could not have received responses then, so that time does not count against the others.
         """
@@ -112,8 +111,9 @@ class Autopilot:
             await replica.remove(step.node_id)
 
     async def _note_format(self, replica: Replica) -> bool:
-        """Update the highest data format that one member can read in the cluster configuration, after its version has
-        changed.
+        """Update the highest data format that one member can read in the cluster configuration.
+
+        This is needed after the member's version has changed.
 
         Return whether any member needed that.
         """

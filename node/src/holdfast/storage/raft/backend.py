@@ -96,9 +96,7 @@ class RaftStorage:
         return self._life.replica.figures() if self._life.replica is not None else {}
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Ignore `listener`, because Raft reports a replacement of the stored data with the STATE_REPLACED event
-        instead.
-        """
+        """Ignore `listener`, because Raft reports replaced data with the STATE_REPLACED event instead."""
 
     async def get(self, key: str) -> Item | None:
         """Return the item at `key`, or None. This never suspends."""
@@ -201,8 +199,9 @@ class RaftStorage:
 
 
 async def _wait_for_state(running: Replica) -> None:
-    """Wait briefly for a snapshot to finish loading into the key-value state, or raise Unavailable so that the client
-    retries.
+    """Wait briefly for a snapshot to finish loading into the key-value state.
+
+    If it does not, raise Unavailable so that the client retries.
     """
     try:
         await running.whole()

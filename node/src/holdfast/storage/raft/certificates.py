@@ -77,9 +77,7 @@ class Certificates:
     # -- every server's part
 
     def attach(self, replica: Replica) -> None:
-        """Start keeping this server's certificate and trusted CAs in line with the cluster configuration of
-        `replica`.
-        """
+        """Start keeping this server's certificate and trusted CAs in line with the configuration of `replica`."""
         self._replica, self._followed = replica, ()
 
     def detach(self) -> None:
