@@ -19,12 +19,14 @@ _VAULT_TYPES = ("file", "socket", "syslog")
 
 def convert(move: Move) -> None:
     """Move the audit devices that the target supports, and report the files that its servers must be able to write."""
-    stores, report = move.stores, move.report
+    stores = move.stores
+    report = move.report
     for key in (TABLE_KEY, LOCAL_KEY):
         if key not in stores.old:
             continue
         kept = []
-        for device in map(MountEntry.from_dict, encoding.decode(stores.take(key))["entries"] or ()):
+        table = encoding.decode(stores.take(key))
+        for device in map(MountEntry.from_dict, table["entries"] or ()):
             if obstacle := _obstacle(move, device):
                 report.left_behind[f"sys/audit/{device.path}"] = f"This audit device will log nothing: {obstacle}."
                 continue
@@ -32,10 +34,11 @@ def convert(move: Move) -> None:
                 device = replace(device, table="audit")
             elif device.table != "audit":
                 report.notes.append(f"The audit device {device.path} needs its audit block on the new servers.")
-            options = device.options or {}
-            file = options.get("file_path", options.get("path", "")) if device.type == "file" else ""
-            if file.lower() not in ("", "stdout", "discard") and file not in report.audit_files:
-                report.audit_files.append(file)
+            if device.type == "file":
+                options = device.options or {}
+                file = options.get("file_path", options.get("path", ""))
+                if file.lower() not in ("", "stdout", "discard") and file not in report.audit_files:
+                    report.audit_files.append(file)
             kept.append(json.loads(device.to_bytes()))
             stores.carry_below(f"audit/{device.uuid}/")
             report.moves["audit_devices"] += 1
@@ -45,7 +48,8 @@ def convert(move: Move) -> None:
 
 def _obstacle(move: Move, device: MountEntry) -> str:
     """Return why an audit device cannot move, or "" if it can."""
-    if device.type not in (_VAULT_TYPES if move.target is VAULT else DEVICES):
+    supported_types = _VAULT_TYPES if move.target is VAULT else DEVICES
+    if device.type not in supported_types:
         return f"{move.target.title} has no devices of the type {device.type}"
     if not move.inward:
         return ""

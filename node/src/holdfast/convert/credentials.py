@@ -30,23 +30,28 @@ class Credentials:
 
 def parse(data: bytes) -> Credentials:
     """Parse one unseal key per line, or the output of `operator init` in any format. Raises ConversionError."""
-    wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    text = _COLOUR.sub("", data.decode("utf-16" if wide else "utf-8-sig", "replace")).strip()
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    codec = "utf-16" if is_utf16 else "utf-8-sig"
+    text = _COLOUR.sub("", data.decode(codec, "replace")).strip()
     if not text.startswith("{"):
         return Credentials(_shares(_ROOT_TOKEN.sub("", text)), _ROOT_TOKEN.findall(text))
     try:
-        given = json.loads(text)
+        document = json.loads(text)
     except (ValueError, RecursionError):
         raise ConversionError("standard input starts like JSON, but is not valid JSON") from None
-    keys = [key for name in _KEY_FIELDS for key in _texts(given, name)]
-    seal = given.get("seal") or {}
+    keys = []
+    for name in _KEY_FIELDS:
+        keys += _texts(document, name)
+    seal = document.get("seal") or {}
     if not isinstance(seal, dict) or not all(isinstance(block, dict) for block in seal.values()):
         raise ConversionError('seal on standard input must have the form {"TYPE": {"SETTING": "VALUE"}}')
-    return Credentials(_shares("\n".join(keys)), [*_texts(given, "root_token"), *_texts(given, "tokens")], seal)
+    shares = _shares("\n".join(keys))
+    tokens = _texts(document, "root_token") + _texts(document, "tokens")
+    return Credentials(shares, tokens, seal)
 
 
-def _texts(given: dict[str, Any], name: str) -> list[str]:
-    value = given.get(name) or []
+def _texts(document: dict[str, Any], name: str) -> list[str]:
+    value = document.get(name) or []
     values = value if isinstance(value, list) else [value]
     if not all(isinstance(item, str) for item in values):
         raise ConversionError(f"{name} on standard input must be a string or a list of strings")
@@ -55,8 +60,9 @@ def _texts(given: dict[str, Any], name: str) -> list[str]:
 
 def _shares(text: str) -> list[Key]:
     """Return the distinct key shares in `text`, which may have each both in hex and in base64."""
-    found: list[Key] = []
+    shares: list[Key] = []
     for word in _SHARE.findall(text):
-        if (share := parse_share({"key": word})) not in found:
-            found.append(share)
-    return found
+        share = parse_share({"key": word})
+        if share not in shares:
+            shares.append(share)
+    return shares

@@ -60,7 +60,8 @@ class Difference:
 
     def behaviour(self, product: Product) -> str:
         """Return the product's name and its behaviour, as plain text that can follow the word "in"."""
-        return f"{product.title}, {self.others if product in self.products else self.holdfast}".replace("`", "")
+        description = self.others if product in self.products else self.holdfast
+        return f"{product.title}, {description}".replace("`", "")
 
 
 JWT_ISSUER = Difference(
@@ -266,12 +267,34 @@ ROLE_TEMPLATES = Difference(
     products=(VAULT,),
 )
 TABLE = (
-    *(JWT_ISSUER, DISCOVERY_URL, PROVIDER_PROXY, CLIENT_SECRET, NUMERIC_CLAIMS),
-    *(KUBERNETES_ISSUER, KUBERNETES_CA, KUBERNETES_REVIEWER),
-    *(APPROLE_ADDRESS, LOGIN_ADDRESS, SECRET_ID_NETWORKS, ALIAS_METADATA, BATCH_TOKENS),
-    *(NO_DEFAULT_POLICY, ROOT_ROLE_NETWORKS, TOKEN_NETWORKS, TOKEN_RENEWAL),
-    *(STRICT_MATCHING, RESPELLED_PATH, PARAMETER_VALUES, DENIED_WILDCARDS, PAGINATION, TEMPLATE_VALUES, METADATA_CAS),
-    *(CRL_RENEWAL, AUTO_TIDY, NOT_BEFORE, ROLE_TEMPLATES),
+    JWT_ISSUER,
+    DISCOVERY_URL,
+    PROVIDER_PROXY,
+    CLIENT_SECRET,
+    NUMERIC_CLAIMS,
+    KUBERNETES_ISSUER,
+    KUBERNETES_CA,
+    KUBERNETES_REVIEWER,
+    APPROLE_ADDRESS,
+    LOGIN_ADDRESS,
+    SECRET_ID_NETWORKS,
+    ALIAS_METADATA,
+    BATCH_TOKENS,
+    NO_DEFAULT_POLICY,
+    ROOT_ROLE_NETWORKS,
+    TOKEN_NETWORKS,
+    TOKEN_RENEWAL,
+    STRICT_MATCHING,
+    RESPELLED_PATH,
+    PARAMETER_VALUES,
+    DENIED_WILDCARDS,
+    PAGINATION,
+    TEMPLATE_VALUES,
+    METADATA_CAS,
+    CRL_RENEWAL,
+    AUTO_TIDY,
+    NOT_BEFORE,
+    ROLE_TEMPLATES,
 )
 
 
@@ -282,11 +305,12 @@ def check(move: Move, path: str, applies: Mapping[Difference, object], record: R
 
     Return why the object cannot move, or "". In the second case, `record` gets the settings that keep its behaviour.
     """
-    found = {row: row.outcome(move) for row, value in applies.items() if value}
-    for row, outcome in found.items():
+    outcomes = {row: row.outcome(move) for row, value in applies.items() if value}
+    for row, outcome in outcomes.items():
         if outcome in (Outcome.DROP, Outcome.REFUSE):
-            return f"in {row.behaviour(move.source if move.inward else move.target)}"
-    for row, outcome in found.items():
+            other_product = move.source if move.inward else move.target
+            return f"in {row.behaviour(other_product)}"
+    for row, outcome in outcomes.items():
         if outcome is not Outcome.NONE:
             move.affected.setdefault(row.name, set()).add(path)
         if isinstance(outcome, Store):
@@ -301,7 +325,8 @@ def report(move: Move) -> None:
     for row in TABLE:
         if row.name not in move.affected:
             continue
-        outcome, paths = row.outcome(move), ", ".join(sorted(move.affected[row.name]))
+        outcome = row.outcome(move)
+        paths = ", ".join(sorted(move.affected[row.name]))
         text = f"For {row.setting}: in {row.behaviour(move.source)}. In {row.behaviour(move.target)}.".replace("`", "")
         if outcome is Outcome.CONSENT:
             move.report.left_behind[row.name] = f"{text} This applies to {paths}."

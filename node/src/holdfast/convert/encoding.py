@@ -13,14 +13,18 @@ from holdfast.logical import numbers
 
 NEVER = "0001-01-01T00:00:00Z"
 _FRACTION = re.compile(r"\.(\d{1,9})")
-_SNAPPY_BLOCK, _SNAPPY_STORED = 0, 1  # The types of chunk that hold data.
+# The types of chunk that hold data.
+_SNAPPY_BLOCK = 0
+_SNAPPY_STORED = 1
 
 
 def decompressed(value: bytes) -> bytes:
     """Return a record without the compression that its first byte announces: G for gzip, or S for Snappy."""
     if value.startswith(b"G"):
         return gzip.decompress(value[1:])
-    return _snappy_stream(value[1:]) if value.startswith(b"S") else value
+    if value.startswith(b"S"):
+        return _snappy_stream(value[1:])
+    return value
 
 
 def decode(value: bytes) -> Any:
@@ -35,40 +39,58 @@ def table(kind: str, entries: list[dict[str, Any]]) -> bytes:
 
 def unix_time(text: str | None) -> float | None:
     """Return an RFC 3339 time as a Unix time, or None if it is unset."""
-    return None if not text or text.startswith("0001-") else datetime.fromisoformat(text).timestamp()
+    if not text or text.startswith("0001-"):
+        return None
+    return datetime.fromisoformat(text).timestamp()
 
 
 def parse_time(text: str) -> int:
     """Return an RFC 3339 time in nanoseconds since 1970, without rounding."""
     fraction = _FRACTION.search(text)
     seconds = int(datetime.fromisoformat(text).replace(microsecond=0).timestamp())
-    return seconds * SECOND + (int(fraction[1].ljust(9, "0")) if fraction else 0)
+    nanoseconds = int(fraction[1].ljust(9, "0")) if fraction else 0
+    return seconds * SECOND + nanoseconds
 
 
 def time_text(nanoseconds: int) -> str:
     """Format nanoseconds since 1970 as an RFC 3339 time, without rounding."""
     seconds, rest = divmod(nanoseconds, SECOND)
     whole = datetime.fromtimestamp(seconds, UTC).isoformat().removesuffix("+00:00")
-    return whole + f".{rest:09d}".rstrip("0").rstrip(".") + "Z"
+    fraction = f".{rest:09d}".rstrip("0").rstrip(".")
+    return whole + fraction + "Z"
 
 
 def _snappy_stream(data: bytes) -> bytes:
     """Decode Snappy's framing format. Its checksums are skipped, because the barrier has authenticated the data."""
-    parts, position = [], 0
+    parts = []
+    position = 0
     while position < len(data):
-        kind, end = data[position], position + 4 + int.from_bytes(data[position + 1 : position + 4], "little")
-        if kind in (_SNAPPY_BLOCK, _SNAPPY_STORED):
-            body = data[position + 8 : end]
-            parts.append(_snappy_block(body) if kind == _SNAPPY_BLOCK else body)
+        kind = data[position]
+        length = int.from_bytes(data[position + 1 : position + 4], "little")
+        end = position + 4 + length
+        body = data[position + 8 : end]
+        if kind == _SNAPPY_BLOCK:
+            parts.append(_snappy_block(body))
+        elif kind == _SNAPPY_STORED:
+            parts.append(body)
         position = end
     return b"".join(parts)
 
 
+def _varint_size(data: bytes) -> int:
+    """Return the number of bytes in the variable-length integer at the start of `data`."""
+    for index, byte in enumerate(data):
+        if byte < 0x80:
+            return index + 1
+    return 1
+
+
 def _snappy_block(data: bytes) -> bytes:
     out = bytearray()
-    position = next((at for at, byte in enumerate(data) if byte < 0x80), 0) + 1  # Skip the decoded length.
+    position = _varint_size(data)  # Skip the decoded length.
     while position < len(data):
-        kind, size = data[position] & 3, data[position] >> 2
+        kind = data[position] & 3
+        size = data[position] >> 2
         width = (max(0, size - 59), 1, 2, 4)[kind]
         operand = int.from_bytes(data[position + 1 : position + 1 + width], "little")
         position += 1 + width
@@ -77,9 +99,15 @@ def _snappy_block(data: bytes) -> bytes:
             out += data[position : position + size]
             position += size
             continue
-        distance, size = (operand | size >> 3 << 8, (size & 7) + 4) if kind == 1 else (operand, size + 1)
+        if kind == 1:  # The tag also holds the high bits of the distance.
+            distance = operand | ((size >> 3) << 8)
+            size = (size & 7) + 4
+        else:
+            distance = operand
+            size += 1
         if not 0 < distance <= len(out):
             raise ValueError("the compressed data is damaged")
         start = len(out) - distance
-        out += (out[start : start + size] * (size // distance + 1))[:size]
+        repeats = size // distance + 1  # A copy may overlap its own output.
+        out += (out[start : start + size] * repeats)[:size]
     return bytes(out)

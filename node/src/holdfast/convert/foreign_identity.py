@@ -13,7 +13,9 @@ from holdfast.identity.records import INTERNAL, Alias, Entity, Group
 from holdfast.protobuf import Message, number, part
 
 # The folders of the buckets, below the data of the identity mount.
-ENTITIES, GROUPS, LOCAL_ALIASES = "packer/buckets/", "packer/group/buckets/", "packer/local-aliases/buckets/"
+ENTITIES = "packer/buckets/"
+GROUPS = "packer/group/buckets/"
+LOCAL_ALIASES = "packer/local-aliases/buckets/"
 _TYPES = {ENTITIES: "Entity", GROUPS: "Group", LOCAL_ALIASES: "LocalAliases"}
 ROOT_NAMESPACE = "root"
 
@@ -70,8 +72,9 @@ def decode_group(stored: Message) -> tuple[Group, list[str], list[str]]:
 
 def encode_entity(entity: Entity, local: Collection[str] = ()) -> bytes:
     """Return the message for an entity, without its aliases in the mounts whose accessors are in `local`."""
+    aliases = [part(1, _alias(alias, entity.id)) for alias in entity.aliases if alias.mount_accessor not in local]
     return b"".join((
-        *(part(1, _alias(alias, entity.id)) for alias in entity.aliases if alias.mount_accessor not in local),
+        *aliases,
         _texts(2, entity.id),
         _texts(3, entity.name),
         _pairs(4, entity.metadata),
@@ -112,13 +115,12 @@ def encode_group(group: Group, parents: Iterable[str], entities: Iterable[str]) 
 
 def buckets(folder: str, messages: Mapping[str, bytes]) -> dict[str, bytes]:
     """Return the uncompressed buckets by key, given all messages of one folder by ID."""
-    found = defaultdict(list)
+    items_by_bucket = defaultdict(list)
     for item_id, message in messages.items():
-        item = _texts(1, item_id) + part(
-            2, _texts(1, f"type.googleapis.com/identity.{_TYPES[folder]}") + part(2, message)
-        )
-        found[_bucket_key(folder, item_id)].append(part(2, item))
-    return {key: _texts(1, key) + b"".join(parts) for key, parts in found.items()}
+        typed_message = _texts(1, f"type.googleapis.com/identity.{_TYPES[folder]}") + part(2, message)
+        item = _texts(1, item_id) + part(2, typed_message)
+        items_by_bucket[_bucket_key(folder, item_id)].append(part(2, item))
+    return {key: _texts(1, key) + b"".join(parts) for key, parts in items_by_bucket.items()}
 
 
 def _bucket_key(folder: str, item_id: str) -> str:

@@ -11,7 +11,8 @@ from holdfast.convert.encoding import NEVER, unix_time
 from holdfast.framework.records import SECOND, Record
 from holdfast.logical import fields, numbers
 
-LEASES, LEASE_INDEX = "sys/expire/id/", "sys/expire/token/"
+LEASES = "sys/expire/id/"
+LEASE_INDEX = "sys/expire/token/"
 # The fields of an entry that the converter knows. holdfast would ignore `inline_policy` and `no_identity_policies`.
 FIELDS = frozenset((
     "type", "id", "external_id", "accessor", "parent", "policies", "path", "meta", "internal_meta", "display_name",
@@ -27,7 +28,9 @@ def index(salt: bytes, text: str) -> str:
 
 def cubbyhole(salt: bytes, mount_uuid: str, token: str, cubbyhole_id: str) -> str:
     """Return the folder of a token's cubbyhole. For a custom token, it is derived from the token."""
-    return cubbyhole_id if token.startswith(("s.", "hvs.")) else _sha1((mount_uuid + index(salt, token)).encode())
+    if token.startswith(("s.", "hvs.")):
+        return cubbyhole_id
+    return _sha1((mount_uuid + index(salt, token)).encode())
 
 
 def _sha1(data: bytes) -> str:
@@ -42,21 +45,25 @@ def lease_key(path: str, name: str) -> str:
 def decode(stored: Record, lease: Record | None) -> TokenEntry:
     """Return holdfast's entry for a token. Its `parent` is the parent's ID, which the caller must still salt."""
     lease = lease or {}
-    auth, role = lease.get("auth") or {}, stored.get("role") or ""
-    created, issued = stored.get("creation_time") or stored.get("CreationTime", 0), unix_time(lease.get("issue_time"))
-    # For a login, earlier versions stored this limit only in the lease.
-    longest = (
-        stored.get("explicit_max_ttl") or stored.get("ExplicitMaxTTL") or (not role and auth.get("explicit_max_ttl"))
-    )
+    auth = lease.get("auth") or {}
+    role = stored.get("role") or ""
+    created = stored.get("creation_time") or stored.get("CreationTime", 0)
+    issued = unix_time(lease.get("issue_time"))
+    if issued and int(issued) == created:  # The lease has the same time more precisely.
+        created = issued
+    explicit_max_ttl = stored.get("explicit_max_ttl") or stored.get("ExplicitMaxTTL")
+    if not explicit_max_ttl and not role:
+        # For a login, earlier versions stored this limit only in the lease.
+        explicit_max_ttl = auth.get("explicit_max_ttl")
     return TokenEntry(
         accessor=stored.get("accessor") or random_text(),
         parent=stored.get("parent") or "",
         policies=stored.get("policies") or [],
         path=stored["path"],
         display_name=stored.get("display_name") or stored.get("DisplayName", ""),
-        creation_time=issued if issued and int(issued) == created else created,
+        creation_time=created,
         ttl=stored.get("ttl", 0) / SECOND,
-        explicit_max_ttl=(longest or 0) / SECOND,
+        explicit_max_ttl=(explicit_max_ttl or 0) / SECOND,
         period=stored.get("period", 0) / SECOND,
         num_uses=stored.get("num_uses") or stored.get("NumUses", 0),
         renewable=bool(auth.get("renewable")),
@@ -104,7 +111,8 @@ def encode(salt: bytes, token: str, parent: str, entry: TokenEntry) -> dict[str,
         },
     }
     if entry.path != ROOT_TOKEN_PATH:
-        key, meta = lease_key(entry.path, name), entry.meta or {}
+        key = lease_key(entry.path, name)
+        meta = entry.meta or {}
         # At a renewal, AppRole reads `role_name`, and JWT and Kubernetes read `role`.
         internal = {field: meta[field] for field in ("role_name", "role") if field in meta}
         # The lease names no entity. A renewal sets the entity's external groups to those in the lease, and holdfast
@@ -131,4 +139,6 @@ def encode(salt: bytes, token: str, parent: str, entry: TokenEntry) -> dict[str,
             "version": 1,
         }
     values = {key: numbers.encode(record) for key, record in records.items()}
-    return values | ({link(index(salt, parent), name): b""} if parent else {})
+    if parent:
+        values[link(index(salt, parent), name)] = b""
+    return values

@@ -22,7 +22,14 @@ _ENFORCEMENTS = "sys/login-mfa/enforcement/"
 _MEMBERSHIPS = PREFIX + "groups-of/"
 # The folders of holdfast's identity store. All but the records and memberships are indexes.
 _OWN_FOLDERS = (
-    *(f"{kind}{index}/" for kind in ("entity", "group") for index in ("", "-name", "-alias", "-login")),
+    "entity/",
+    "entity-name/",
+    "entity-alias/",
+    "entity-login/",
+    "group/",
+    "group-name/",
+    "group-alias/",
+    "group-login/",
     "members/",
     "groups-of/",
 )
@@ -66,10 +73,9 @@ class Identity:
             self.entities[entity.id] = entity
             self._merged |= dict.fromkeys(entity.merged_entity_ids, entity.id)
         for key in stores.old.keys(prefix + foreign.LOCAL_ALIASES):
-            for stored in (alias for item in foreign.items(stores.read(key)) for alias in item.messages(1)):
-                owner, alias = self.entities.get(stored.text(2)), foreign.decode_alias(stored)
-                if owner is not None:
-                    owner.aliases = [*(other for other in owner.aliases if other.id != alias.id), alias]
+            for item in foreign.items(stores.read(key)):
+                for stored_alias in item.messages(1):
+                    self._add_local_alias(stored_alias)
         groups = [foreign.decode_group(item) for item in items(foreign.GROUPS, 13)]
         self.groups = {group.id: group for group, _, _ in groups}
         for group, parents, members in groups:
@@ -77,12 +83,28 @@ class Identity:
                 self._add_member(group.id, parent)
             for member in members:
                 self._add_member(member, group.id)
+        self._read_mfa_enforcements(stores)
+
+    def _add_local_alias(self, stored: Message) -> None:
+        """Give an alias in a local mount to its entity, unless that has been deleted."""
+        owner = self.entities.get(stored.text(2))
+        alias = foreign.decode_alias(stored)
+        if owner is not None:
+            owner.aliases = [other for other in owner.aliases if other.id != alias.id]
+            owner.aliases.append(alias)
+
+    def _read_mfa_enforcements(self, stores: Stores) -> None:
+        """Record which logins require MFA. Read the entities and groups first."""
         for key in stores.old.keys(_ENFORCEMENTS):
             enforcement = Message(stores.read(key))
-            self._needs_mfa.update(name for number in (4, 5, 6, 7) for name in enforcement.texts(number))
-        for one in self.principals() if self._needs_mfa else ():
-            if self.needs_mfa(None, one):
-                self._mfa_aliases.update((alias.mount_accessor, alias.name.lower()) for alias in one.aliases)
+            for field_number in (4, 5, 6, 7):
+                self._needs_mfa.update(enforcement.texts(field_number))
+        if not self._needs_mfa:
+            return
+        for principal in self.principals():
+            if self.needs_mfa(None, principal):
+                for alias in principal.aliases:
+                    self._mfa_aliases.add((alias.mount_accessor, alias.name.lower()))
 
     def _add_member(self, member_id: str, group_id: str) -> None:
         """Record a membership, unless the member or the group has been deleted."""
@@ -108,10 +130,10 @@ class Identity:
         salted = partial(salted_id, stores.read(SALT_KEY))
         stores.put(PREFIX + REVISION, b"1")
         entries: dict[str, bytes] = {}
-        for one in self.principals():
-            entries |= records.entries(salted, one)
-            for group_id in self._parents[one.id]:
-                entries |= dict.fromkeys(records.membership_keys(group_id, one.kind(), one.id), b"1")
+        for principal in self.principals():
+            entries |= records.entries(salted, principal)
+            for group_id in self._parents[principal.id]:
+                entries |= dict.fromkeys(records.membership_keys(group_id, principal.kind(), principal.id), b"1")
         for key, value in entries.items():
             stores.put(PREFIX + key, value)
 
@@ -124,13 +146,14 @@ class Identity:
         for entity_id in self.entities:
             for group_id in self._parents[entity_id]:
                 members[group_id].append(entity_id)
-        entities = {one.id: foreign.encode_entity(one, local) for one in self.entities.values()}
-        aliases = {
-            one.id: found for one in self.entities.values() if (found := foreign.encode_local_aliases(one, local))
-        }
-        groups = {
-            one.id: foreign.encode_group(one, self._parents[one.id], members[one.id]) for one in self.groups.values()
-        }
+        entities = {entity.id: foreign.encode_entity(entity, local) for entity in self.entities.values()}
+        aliases = {}
+        for entity in self.entities.values():
+            if local_aliases := foreign.encode_local_aliases(entity, local):
+                aliases[entity.id] = local_aliases
+        groups = {}
+        for group in self.groups.values():
+            groups[group.id] = foreign.encode_group(group, self._parents[group.id], members[group.id])
         for folder, messages in (
             (foreign.ENTITIES, entities),
             (foreign.LOCAL_ALIASES, aliases),
@@ -149,30 +172,37 @@ class Identity:
 
     def _lineage(self, member_id: str) -> list[str]:
         """Return the ID of an entity or group, followed by those of its groups and their ancestors."""
-        found = [member_id]
-        for known in found:
-            found += [parent for parent in self._parents[known] if parent not in found]
-        return found
+        lineage = [member_id]
+        for child_id in lineage:
+            lineage += [parent for parent in self._parents[child_id] if parent not in lineage]
+        return lineage
 
     def profiles(self) -> Iterator[Profile]:
         """Yield each entity with its groups."""
         for entity in self.entities.values():
-            yield Profile(entity, [self.groups[group_id] for group_id in self._lineage(entity.id)[1:]])
+            group_ids = self._lineage(entity.id)[1:]
+            yield Profile(entity, [self.groups[group_id] for group_id in group_ids])
 
     def same_names(self) -> Iterator[str]:
         """Yield a description of each two entities, groups or aliases whose names differ at most in case."""
-        seen: dict[tuple[str, str, str], str] = {}
-        for one in self.principals():
-            for accessor, name in (("", one.name), *((alias.mount_accessor, alias.name) for alias in one.aliases)):
-                key = one.kind(), accessor, name.lower()
-                if key in seen:  # The name of an alias can be a role ID, which the report must not show.
+        owner_names: dict[tuple[str, str, str], str] = {}
+        for principal in self.principals():
+            names = [("", principal.name)]
+            names += [(alias.mount_accessor, alias.name) for alias in principal.aliases]
+            for accessor, name in names:
+                key = principal.kind(), accessor, name.lower()
+                if key in owner_names:  # The name of an alias can be a role ID, which the report must not show.
                     place = f"the aliases in {accessor} of " if accessor else ""
-                    yield f"{place}{one.kind()} {seen[key]} and {one.kind()} {one.name}"
-                seen[key] = one.name
+                    yield f"{place}{principal.kind()} {owner_names[key]} and {principal.kind()} {principal.name}"
+                owner_names[key] = principal.name
 
     def needs_mfa(self, mount: MountEntry | None, member: Principal | None) -> bool:
         """Return whether a login at `mount`, or any login of an entity or of a group's members, requires MFA."""
-        names = [*((mount.accessor, mount.type) if mount else ()), *(self._lineage(member.id) if member else ())]
+        names = []
+        if mount:
+            names += [mount.accessor, mount.type]
+        if member:
+            names += self._lineage(member.id)
         return not self._needs_mfa.isdisjoint(names)
 
     def login_needs_mfa(self, mount: MountEntry, alias: str) -> bool:

@@ -32,7 +32,8 @@ class Draft:
     """
 
     def __init__(self, move: Move, mount: MountEntry) -> None:
-        self.move, self.mount = move, mount
+        self.move = move
+        self.mount = mount
         self.records: dict[str, Record | bytes] = {}
         self.copies: dict[str, str] = {}
         self.obstacles: list[str] = []
@@ -43,16 +44,17 @@ class Draft:
     def take(self, *places: str) -> list[str]:
         """Claim and return the remaining names at `places`. One that ends in "/" stands for all names below it."""
         folders = tuple(place for place in places if place.endswith("/"))
-        found = self.untaken.intersection(places)
+        names = self.untaken.intersection(places)
         if folders:
-            found.update(name for name in self.untaken if name.startswith(folders))
-        self.untaken -= found
-        return sorted(found)
+            names.update(name for name in self.untaken if name.startswith(folders))
+        self.untaken -= names
+        return sorted(names)
 
     def read(self, name: str) -> Record:
         """Claim a name and return its old record, or {} if it has none."""
         self.untaken.discard(name)
-        key, stores = self.mount.data + name, self.move.stores
+        key = self.mount.data + name
+        stores = self.move.stores
         return dict(stores.record(key)) if key in stores.old else {}
 
     @contextlib.contextmanager
@@ -90,19 +92,25 @@ def obstacle(rule: Rule, move: Move, mount: MountEntry) -> str:
     draft = Draft(move, mount)
     with draft.checking("its data"):
         rule(draft)
-        draft.obstacles += (f"the record {'/'.join(name.split('/')[:2])}" for name in draft.untaken)
+        for name in draft.untaken:
+            short_name = "/".join(name.split("/")[:2])
+            draft.obstacles.append(f"the record {short_name}")
     if draft.obstacles:
         return f"{move.target.title} cannot take over {listed(draft.obstacles)}"
-    return "you have named it; without that, it would move" if move.report.accepts(mount.prefix) else ""
+    if move.report.accepts(mount.prefix):
+        return "you have named it; without that, it would move"
+    return ""
 
 
 def convert(rule: Rule, move: Move, mount: MountEntry) -> None:
     """Move a mount that has no obstacle."""
-    draft, stores = Draft(move, mount), move.stores
+    draft = Draft(move, mount)
+    stores = move.stores
     rule(draft)
     for path, applies, record in draft.differences:
         differences.check(move, mount.prefix + path, applies, record)
-    move.report.changed_settings += ((mount.prefix + path, field) for path, field in draft.changed)
+    for path, field in draft.changed:
+        move.report.changed_settings.append((mount.prefix + path, field))
     for name, old in draft.copies.items():
         stores.put(mount.data + name, stores.take(mount.data + old))
     for name, value in draft.records.items():

@@ -38,13 +38,18 @@ def convert(move: Move, mount: MountEntry) -> None:
     """Move the secrets of a KV mount."""
     stores = move.stores
     versioned = (mount.options or {}).get("version") == "2"
-    base = f"{mount.data}{mount.more.get(BACKEND_UUID)}/" if versioned and not move.outward else mount.data
+    base = mount.data
+    if versioned and not move.outward:
+        base += f"{mount.more.get(BACKEND_UUID)}/"
     secrets = base + "metadata/" if versioned else base
     keys = stores.unclaimed(secrets)
     move.report.moves["secrets"] += len(keys)
-    paths = (key.removeprefix(secrets) for key in keys)
-    if move.outward and (odd := [path for path in paths if path != _cleaned(path)]):
-        problem = f"{move.target.title} cannot address the secrets {listed(odd)} in {mount.path}; rename them"
+    unclean_paths = []
+    if move.outward:
+        paths = (key.removeprefix(secrets) for key in keys)
+        unclean_paths = [path for path in paths if path != _cleaned(path)]
+    if unclean_paths:
+        problem = f"{move.target.title} cannot address the secrets {listed(unclean_paths)} in {mount.path}; rename them"
     elif not all(key.startswith(base) for key in stores.unclaimed(mount.data)):
         problem = f"the mount {mount.path} is being upgraded to KV version 2; wait for that"
     else:
@@ -80,7 +85,8 @@ def _version_key(base: str, salt: bytes, path: str, version: int) -> str:
 
 def _nanoseconds(message: Message, field: int) -> int:
     """Return a field of the type Timestamp or Duration in nanoseconds, or 0 if it is absent."""
-    if not (raw := message.raw(field)):
+    raw = message.raw(field)
+    if not raw:
         return 0
     value = Message(raw)
     return value.number(1) * SECOND + value.number(2)
@@ -88,32 +94,42 @@ def _nanoseconds(message: Message, field: int) -> int:
 
 def _time_field(field: int, nanoseconds: int) -> bytes:
     """Encode a field of the type Timestamp or Duration. Zero is omitted."""
+    if not nanoseconds:
+        return b""
     sign = -1 if nanoseconds < 0 else 1
     seconds, rest = divmod(abs(nanoseconds), SECOND)
-    return part(field, number(1, sign * seconds) + number(2, sign * rest)) if nanoseconds else b""
+    return part(field, number(1, sign * seconds) + number(2, sign * rest))
 
 
 def _read_foreign(move: Move, mount: MountEntry, base: str) -> None:
     """Rewrite a version 2 mount of OpenBao or Vault, whose data is below `base`, in holdfast's layout."""
-    stores, incomplete = move.stores, []
+    stores = move.stores
+    incomplete = []
     salt = stores.read(base + "salt") if base + "salt" in stores.old else b""
     if base + "config" in stores.old:
         stored = Message(stores.take(base + "config"))
-        delay = _nanoseconds(stored, 3) / SECOND
-        config = Config(stored.number(1), bool(stored.number(2)), delay, bool(stored.number(400)))
+        config = Config(
+            max_versions=stored.number(1),
+            cas_required=bool(stored.number(2)),
+            delete_version_after=_nanoseconds(stored, 3) / SECOND,
+            metadata_cas_required=bool(stored.number(400)),
+        )
         stores.put(mount.data + "config", config.to_bytes())
     for key in stores.unclaimed(base + "metadata/"):
         stored = Message(stores.take(key))
-        metadata, path = _decode_metadata(stored), _cleaned(stored.text(1))
+        metadata = _decode_metadata(stored)
+        path = _cleaned(stored.text(1))
         if not path:
             raise ValueError("the secret has no name")
         for version, record in metadata.versions.items():
             if record.destroyed:
                 continue
-            # The key of a version is derived from the path as the client wrote it.
-            places = (_version_key(base, salt, name, version) for name in (path, stored.text(1)))
-            if place := next((place for place in places if place in stores.old), None):
-                stores.put(f"{mount.data}versions/{path}/{version}", Message(stores.take(place)).raw(1) or b"null")
+            version_key = _version_key(base, salt, path, version)
+            if version_key not in stores.old:  # It may be derived from the path as the client wrote it.
+                version_key = _version_key(base, salt, stored.text(1), version)
+            if version_key in stores.old:
+                data = Message(stores.take(version_key)).raw(1)
+                stores.put(f"{mount.data}versions/{path}/{version}", data or b"null")
             else:
                 record.destroy()
                 incomplete.append(path)
@@ -127,11 +143,13 @@ def _read_foreign(move: Move, mount: MountEntry, base: str) -> None:
 def _decode_metadata(stored: Message) -> Metadata:
     versions = {}
     for item in stored.messages(2):
-        about = Message(item.raw(2))
-        version = versions[item.number(1)] = Version((time_text(_nanoseconds(about, 1)), "", 0))
-        if deletion := _nanoseconds(about, 2):
+        stored_version = Message(item.raw(2))
+        created_time = time_text(_nanoseconds(stored_version, 1))
+        version = Version((created_time, "", 0))
+        versions[item.number(1)] = version
+        if deletion := _nanoseconds(stored_version, 2):
             version.set_deletion(time_text(deletion), deleted=deletion <= time.time_ns())
-        if about.number(3):
+        if stored_version.number(3):
             version.destroy()
     return Metadata(
         created_time=time_text(_nanoseconds(stored, 5)),
@@ -150,9 +168,12 @@ def _decode_metadata(stored: Message) -> Metadata:
 
 def _write_foreign(move: Move, mount: MountEntry) -> None:
     """Rewrite a version 2 mount of holdfast in the layout of OpenBao and Vault."""
-    stores, backend = move.stores, mount.more[BACKEND_UUID]
-    base, salt, secret = f"{mount.data}{backend}/", str(uuid.uuid4()).encode(), os.urandom(32)
-    _write_path_key(move, base, backend, secret)
+    stores = move.stores
+    backend = mount.more[BACKEND_UUID]
+    base = f"{mount.data}{backend}/"
+    salt = str(uuid.uuid4()).encode()
+    path_key = os.urandom(32)
+    _write_path_key(move, base, backend, path_key)
     stores.put(base + "salt", salt)
     stores.put(base + "upgrading", _time_field(1, time.time_ns()) + number(2, True))
     metadata_cas = False
@@ -160,25 +181,25 @@ def _write_foreign(move: Move, mount: MountEntry) -> None:
         config = Config.from_bytes(stores.take(mount.data + "config"))
         metadata_cas = config.metadata_cas_required
         delay = _time_field(3, round(config.delete_version_after * SECOND))
-        stores.put(
-            base + "config",
-            number(1, config.max_versions) + number(2, config.cas_required) + delay + number(400, metadata_cas),
-        )
+        encoded = number(1, config.max_versions) + number(2, config.cas_required) + delay + number(400, metadata_cas)
+        stores.put(base + "config", encoded)
 
     @lru_cache(maxsize=4096)
     def encrypted(path: str) -> str:
         folder, _, name = path.rpartition("/")
-        segment = encrypt_segment(secret, f"{backend}/metadata/{folder}".removesuffix("/"), name)
+        segment = encrypt_segment(path_key, f"{backend}/metadata/{folder}".removesuffix("/"), name)
         return f"{encrypted(folder)}/{segment}" if folder else segment
 
     for key in stores.unclaimed(mount.data + "metadata/"):
-        path, metadata = key.removeprefix(mount.data + "metadata/"), Metadata.from_bytes(stores.take(key))
+        path = key.removeprefix(mount.data + "metadata/")
+        metadata = Metadata.from_bytes(stores.take(key))
         metadata_cas |= metadata.metadata_cas_required
         stores.put(f"{base}metadata/{encrypted(path)}", _encode_metadata(path, metadata))
         for version, record in metadata.versions.items():
-            if (place := f"{mount.data}versions/{path}/{version}") in stores.old:
+            old_key = f"{mount.data}versions/{path}/{version}"
+            if old_key in stores.old:
                 created = _time_field(2, parse_time(record.as_dict()["created_time"]))
-                stores.put(_version_key(base, salt, path, version), part(1, stores.take(place)) + created)
+                stores.put(_version_key(base, salt, path, version), part(1, stores.take(old_key)) + created)
     differences.check(move, mount.prefix, {differences.METADATA_CAS: metadata_cas})
 
 
@@ -188,8 +209,8 @@ def _encode_metadata(path: str, metadata: Metadata) -> bytes:
         deletion = parse_time(record.deletion_time) if record.deletion_time else 0
         if record.deleted:  # It stays deleted even if the clock that recorded the time was ahead.
             deletion = min(deletion, time.time_ns())
-        about = _time_field(1, parse_time(record.as_dict()["created_time"])) + _time_field(2, deletion)
-        parts.append(part(2, number(1, version) + part(2, about + number(3, record.destroyed))))
+        times = _time_field(1, parse_time(record.as_dict()["created_time"])) + _time_field(2, deletion)
+        parts.append(part(2, number(1, version) + part(2, times + number(3, record.destroyed))))
     custom = (metadata.custom_metadata or {}).items()
     parts += (
         number(3, metadata.current_version),
@@ -210,8 +231,10 @@ def encrypt_segment(secret: bytes, context: str, name: str) -> str:
     """Return the stored form of one segment of a secret's path. `context` names the folder that contains it."""
     derived = HKDF(SHA256(), 64, None, context.encode()).derive(secret)
     nonce = hmac.digest(derived[32:], name.encode(), "sha256")[:12]
-    text = b"1:" + base64.b64encode(nonce + AESGCM(derived[:32]).encrypt(nonce, name.encode(), None))
-    value, digits = int.from_bytes(text), []
+    ciphertext = AESGCM(derived[:32]).encrypt(nonce, name.encode(), None)
+    text = b"1:" + base64.b64encode(nonce + ciphertext)
+    value = int.from_bytes(text)
+    digits = []
     while value:
         value, digit = divmod(value, len(_DIGITS))
         digits.append(_DIGITS[digit])

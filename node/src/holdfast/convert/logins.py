@@ -38,7 +38,9 @@ def admit(move: Move, kind: str, path: str, record: Record, reason: str, applies
 
     `applies` is for `differences.check`, which may drop it too, or change `record`.
     """
-    if reason := reason or differences.check(move, path, applies, record):
+    if not reason:
+        reason = differences.check(move, path, applies, record)
+    if reason:
         move.report.log_in_again.append((kind, path, reason))
         return False
     move.report.moves[kind + "s"] += 1
@@ -64,52 +66,60 @@ def _login_problem(move: Move, mount: MountEntry, alias: str, record: Record, kn
     """Return why a user or an AppRole role cannot move, or "" if it can. `alias` is its name or role ID."""
     move.aliases[mount.accessor, lockout.identifier(alias)] = alias
     needs_mfa = move.identity.login_needs_mfa(mount, alias)
-    return settings_problem(move, mount, record, known) or (move.mfa_reason if needs_mfa else "")
+    if problem := settings_problem(move, mount, record, known):
+        return problem
+    return move.mfa_reason if needs_mfa else ""
 
 
 def convert_userpass(move: Move, mount: MountEntry) -> None:
     """Move the users of a userpass mount."""
-    stores, prefix = move.stores, mount.data + "user/"
+    stores = move.stores
+    prefix = mount.data + "user/"
     for key in stores.unclaimed(prefix):
-        name, user = key.removeprefix(prefix), stores.record(key)
+        name = key.removeprefix(prefix)
+        user = stores.record(key)
         reason = _login_problem(move, mount, name, user, _USER_FIELDS)
         if not user.get("PasswordHash"):
             reason = "its password is stored without a hash"
-        if admit(move, "user", f"{mount.prefix}users/{name}", user, reason, token_differences(move, mount, user)):
+        applies = token_differences(move, mount, user)
+        if admit(move, "user", f"{mount.prefix}users/{name}", user, reason, applies):
             stores.carry(key)
         stores.drop(key)
 
 
 def convert_approle(move: Move, mount: MountEntry) -> None:
     """Move the roles of an AppRole mount, with those of their secret IDs that are valid."""
-    stores, salt = move.stores, b""
+    stores = move.stores
+    salt = b""
     if mount.data + SALT in stores.old:
         salt = stores.read(mount.data + SALT)
         stores.carry(mount.data + SALT)
     for key in stores.unclaimed(mount.data + ROLES):
         name = key.removeprefix(mount.data + ROLES)
-        empty = {"bind_secret_id": False, "secret_id_num_uses": 0, "secret_id_ttl": 0}
-        record = {**roles.SETTINGS.new(), **empty, **stores.record(key)}
-        if oldest := record.pop("bound_cidr_list", ""):
-            record["secret_id_bound_cidrs"] = [network.strip() for network in oldest.split(",")]
-        path, index = f"{mount.prefix}role/{name}", mount.data + role_id_key(salt, record["role_id"])
+        defaults = {"bind_secret_id": False, "secret_id_num_uses": 0, "secret_id_ttl": 0}
+        record = {**roles.SETTINGS.new(), **defaults, **stores.record(key)}
+        if legacy_cidrs := record.pop("bound_cidr_list", ""):
+            record["secret_id_bound_cidrs"] = [network.strip() for network in legacy_cidrs.split(",")]
+        path = f"{mount.prefix}role/{name}"
+        index = mount.data + role_id_key(salt, record["role_id"])
         reason = _login_problem(move, mount, record["role_id"], record, _ROLE_FIELDS)
         if admit(move, "role", path, record, reason, token_differences(move, mount, record)):
             stores.put_record(key, record)
-            role = written = Role(name, record, ABSENT)
+            role = original_role = Role(name, record, ABSENT)
             if index in stores.old and index not in stores.new:
                 if not record.get("lower_case_role_name"):  # Its secret IDs are stored under the name as first written.
-                    written = Role(stores.record(index)["name"], record, ABSENT)
+                    original_role = Role(stores.record(index)["name"], record, ABSENT)
                 stores.put_record(index, {"name": name})
-            for stored in stores.unclaimed(mount.data + written.folder):
-                _convert_secret_id(move, mount, salt, role, stored)
+            for secret_id_key in stores.unclaimed(mount.data + original_role.folder):
+                _convert_secret_id(move, mount, salt, role, secret_id_key)
     # What remains belongs to dropped or deleted roles, or to invalid secret IDs.
     for folder in (ROLES, "role_id/", roles.SECRET_IDS, roles.LOCAL_SECRET_IDS, "accessor/", "accessor_local/"):
         stores.drop_below(mount.data + folder)
 
 
 def _convert_secret_id(move: Move, mount: MountEntry, salt: bytes, role: Role, key: str) -> None:
-    stores, secret = move.stores, move.stores.record(key)
+    stores = move.stores
+    secret = move.stores.record(key)
     accessor = secret["secret_id_accessor"]
     index = mount.data + accessor_key(salt, role.folder, accessor)
     if index not in stores.old or secret_ids.expired(secret, time.time()):
@@ -126,16 +136,17 @@ def _convert_secret_id(move: Move, mount: MountEntry, salt: bytes, role: Role, k
 def convert_token_roles(move: Move) -> None:
     """Move the token roles."""
     for key in move.stores.unclaimed(ROLE_PREFIX):
-        name, stored = key.removeprefix(ROLE_PREFIX), move.stores.record(key)
+        name = key.removeprefix(ROLE_PREFIX)
+        stored = move.stores.record(key)
         role = token_roles.new(name) | {"renewable": False}
         role |= {field: value for field, value in stored.items() if value is not None}
         for older in ("period", "explicit_max_ttl", "bound_cidrs"):
             role["token_" + older] = role["token_" + older] or role[older]
         mount = move.mounts["auth/token/"]
-        applies = token_differences(move, mount, role) | {
-            differences.NO_DEFAULT_POLICY: role["token_no_default_policy"] and not token_roles.lists_policies(role),
-            differences.ROOT_ROLE_NETWORKS: role["token_bound_cidrs"] and _issues_lasting_root_tokens(role),
-        }
+        applies = token_differences(move, mount, role)
+        omits_default = role["token_no_default_policy"]
+        applies[differences.NO_DEFAULT_POLICY] = omits_default and not token_roles.lists_policies(role)
+        applies[differences.ROOT_ROLE_NETWORKS] = role["token_bound_cidrs"] and _issues_lasting_root_tokens(role)
         reason = settings_problem(move, mount, role, _TOKEN_ROLE_FIELDS)
         if admit(move, "token_role", f"auth/token/roles/{name}", role, reason, applies):
             move.stores.put_record(key, role)
@@ -146,10 +157,16 @@ def _issues_lasting_root_tokens(role: Record) -> bool:
     """Return whether a token role can issue a root token that does not expire."""
 
     def names_root(field: str) -> bool:
-        return "root" in role[field] or any(globs.matches("root", one.split("*")) for one in role[field + "_glob"])
+        if "root" in role[field]:
+            return True
+        return any(globs.matches("root", pattern.split("*")) for pattern in role[field + "_glob"])
 
-    allowed = names_root("allowed_policies") or not (role["allowed_policies"] or role["allowed_policies_glob"])
-    return allowed and not (names_root("disallowed_policies") or role["token_period"] or role["token_explicit_max_ttl"])
+    limits_policies = role["allowed_policies"] or role["allowed_policies_glob"]
+    if not names_root("allowed_policies") and limits_policies:
+        return False
+    if names_root("disallowed_policies"):
+        return False
+    return not role["token_period"] and not role["token_explicit_max_ttl"]
 
 
 def convert_lockouts(move: Move) -> None:
@@ -158,14 +175,19 @@ def convert_lockouts(move: Move) -> None:
     latest: dict[str, tuple[int, bytes]] = {}
     for key in move.stores.unclaimed(lockout.PREFIX):
         accessor, _, alias = key.removeprefix(VAULT.lockouts).removeprefix(lockout.PREFIX).partition("/")
-        found = move.stores.record(key), move.stores.take(key)
-        if accessor in mounts:
-            alias = alias.lower() if mounts[accessor].type == "userpass" else alias
-            alias = lockout.identifier(alias) if move.inward else move.aliases.get((accessor, alias), alias)
-            place = f"{move.target.lockouts}{accessor}/{alias}"
-            latest[place] = max(found, latest.get(place, found))
-    for place, (_, value) in latest.items():
-        move.stores.put(place, value)
+        time_and_value = move.stores.record(key), move.stores.take(key)
+        if accessor not in mounts:
+            continue
+        if mounts[accessor].type == "userpass":
+            alias = alias.lower()
+        if move.inward:
+            alias = lockout.identifier(alias)
+        else:
+            alias = move.aliases.get((accessor, alias), alias)
+        new_key = f"{move.target.lockouts}{accessor}/{alias}"
+        latest[new_key] = max(time_and_value, latest.get(new_key, time_and_value))
+    for new_key, (_, value) in latest.items():
+        move.stores.put(new_key, value)
     if latest:
         move.report.notes.append(
             "Users and roles that are locked out stay locked out. Unless their mount sets lockout_duration, the "

@@ -53,11 +53,25 @@ def counted(old: Spool, folders: Folders, prefix: str = "") -> str:
     counts = dict.fromkeys(folders.values(), 0)
     for folder, name in folders.items():
         counts[name] += len(old.keys(prefix + folder))
-    return ", ".join(f"{count} {name if count == 1 else _plural(name)}" for name, count in counts.items() if count)
+    phrases = []
+    for name, count in counts.items():
+        if count:
+            noun = name if count == 1 else _plural(name)
+            phrases.append(f"{count} {noun}")
+    return ", ".join(phrases)
 
 
 def _plural(name: str) -> str:
     return name.replace("policy", "policie") + "s"
+
+
+def _secrets_folder(old: Spool, mount: MountEntry) -> str:
+    """Return the folder of a KV mount that has one record for each secret."""
+    folder = ""
+    if old.keys(f"{mount.data}{mount.more.get(kv.BACKEND_UUID)}/"):
+        folder = f"{mount.more[kv.BACKEND_UUID]}/"
+    versioned = (mount.options or {}).get("version") == "2"
+    return f"{folder}metadata/" if versioned else ""
 
 
 def of_mount(old: Spool, mount: MountEntry, obstacle: str) -> str:
@@ -66,12 +80,11 @@ def of_mount(old: Spool, mount: MountEntry, obstacle: str) -> str:
     if not old.keys(mount.data):
         return f"{start} It is empty."
     if mount.type == "kv":
-        folder = (
-            f"{mount.more[kv.BACKEND_UUID]}/" if old.keys(f"{mount.data}{mount.more.get(kv.BACKEND_UUID)}/") else ""
-        )
-        versioned = (mount.options or {}).get("version") == "2"
-        objects, effect = counted(old, {f"{folder}metadata/" if versioned else "": "secret"}, mount.data), ""
+        objects = counted(old, {_secrets_folder(old, mount): "secret"}, mount.data)
+        effect = ""
     else:
         folders, effect = _AUTH if mount.table == "auth" else _ENGINES.get(mount.type, ({}, ""))
         objects = counted(old, {**folders, **_USUAL}, mount.data)
-    return f"{start} It has {objects or 'settings or other data'}. {effect or 'Clients can no longer use it.'}"
+    objects = objects or "settings or other data"
+    effect = effect or "Clients can no longer use it."
+    return f"{start} It has {objects}. {effect}"

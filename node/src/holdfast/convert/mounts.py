@@ -60,22 +60,36 @@ def _carry(move: Move, mount: MountEntry) -> None:
 
 def _identity(move: Move, mount: MountEntry) -> None:
     """Move the entities and groups, and report the other settings of the identity store that stay behind."""
-    stores, identity, report = move.stores, move.identity, move.report
-    report.moves.update(entities=len(identity.entities), groups=len(identity.groups))
+    identity = move.identity
+    move.report.moves.update(entities=len(identity.entities), groups=len(identity.groups))
     if not move.involves_holdfast:
         _carry(move, mount)
         return
-    stripped = []
-    for one in identity.principals():
-        names = {name.strip().lower() for name in one.policies} - {""}
-        one.policies = sorted(names.difference(RESERVED_POLICIES))
-        if len(one.policies) < len(names):
-            stripped.append(f"{one.kind()} {one.name}")
-    if stripped:
-        report.notes.append(f"These lose the policy {' or '.join(RESERVED_POLICIES)}: {listed(stripped)}.")
+    _strip_reserved_policies(move)
     if move.outward:
-        identity.write_foreign(stores, mount.data, {one.accessor for one in move.mounts.values() if one.local})
-        return
+        local_accessors = {entry.accessor for entry in move.mounts.values() if entry.local}
+        identity.write_foreign(move.stores, mount.data, local_accessors)
+    else:
+        _move_identity_in(move, mount)
+
+
+def _strip_reserved_policies(move: Move) -> None:
+    """Normalise the policies of all entities and groups, and remove those that they must never have."""
+    stripped = []
+    for principal in move.identity.principals():
+        names = {name.strip().lower() for name in principal.policies} - {""}
+        principal.policies = sorted(names.difference(RESERVED_POLICIES))
+        if len(principal.policies) < len(names):
+            stripped.append(f"{principal.kind()} {principal.name}")
+    if stripped:
+        move.report.notes.append(f"These lose the policy {' or '.join(RESERVED_POLICIES)}: {listed(stripped)}.")
+
+
+def _move_identity_in(move: Move, mount: MountEntry) -> None:
+    """Write the identity store for holdfast, and report what it cannot take over."""
+    stores = move.stores
+    identity = move.identity
+    report = move.report
     if same := listed(identity.same_names()):
         report.problems.append(
             f"holdfast ignores case in names, and cannot tell these apart: {same}; rename, merge or delete one of "
@@ -83,14 +97,19 @@ def _identity(move: Move, mount: MountEntry) -> None:
         )
     move.lost_groups = identity.empty_groups_without_alias()
     identity.write_own(stores)
-    staying = {one.accessor for one in move.left_mounts.values()}
-    if frozen := listed(one.name for one in identity.groups.values() if any(map(one.alias_at, staying))):
+    left_accessors = {entry.accessor for entry in move.left_mounts.values()}
+    frozen_groups = [group for group in identity.groups.values() if any(map(group.alias_at, left_accessors))]
+    if frozen := listed(group.name for group in frozen_groups):
         report.notes.append(
             "No login will update the members of these external groups, because their auth method stays behind: "
             f"{frozen}."
         )
-    stores.drop(*(key for key in stores.unclaimed(mount.data) if _PLAIN_IDENTITY.match(key, len(mount.data))))
-    if sum(stores.drop_below(mount.data + folder) for folder in _IDENTITY_TOKENS):
+    plain_keys = [key for key in stores.unclaimed(mount.data) if _PLAIN_IDENTITY.match(key, len(mount.data))]
+    stores.drop(*plain_keys)
+    dropped_count = 0
+    for folder in _IDENTITY_TOKENS:
+        dropped_count += stores.drop_below(mount.data + folder)
+    if dropped_count:
         objects = losses.counted(stores.old, _IDENTITY_OBJECTS, mount.data) or "no role or client"
         report.left_behind["identity-tokens"] = (
             f"The keys and settings for identity tokens and for being an OIDC provider, with {objects}. Services can "
@@ -100,10 +119,24 @@ def _identity(move: Move, mount: MountEntry) -> None:
 
 def _with_holdfast(convert: Callable[[Move, MountEntry], None], obstacle: Callable[[Move, MountEntry], str]) -> Kind:
     """Return a rule that uses these functions to or from holdfast, and copies the mount from OpenBao to Vault."""
-    return Kind(
-        lambda move, mount: (convert if move.involves_holdfast else _carry)(move, mount),
-        obstacle=lambda move, mount: (obstacle if move.involves_holdfast else _only_in_openbao)(move, mount),
-    )
+
+    def convert_or_carry(move: Move, mount: MountEntry) -> None:
+        if move.involves_holdfast:
+            convert(move, mount)
+        else:
+            _carry(move, mount)
+
+    def find_obstacle(move: Move, mount: MountEntry) -> str:
+        if move.involves_holdfast:
+            return obstacle(move, mount)
+        return _only_in_openbao(move, mount)
+
+    return Kind(convert_or_carry, obstacle=find_obstacle)
+
+
+def _key_mount(rule: key_mounts.Rule) -> Kind:
+    """Return the rule for a type of mount that moves whole or not at all."""
+    return _with_holdfast(partial(key_mounts.convert, rule), partial(key_mounts.obstacle, rule))
 
 
 def _only_in_openbao(move: Move, mount: MountEntry) -> str:
@@ -112,8 +145,8 @@ def _only_in_openbao(move: Move, mount: MountEntry) -> str:
         name = key.removeprefix(mount.data)
         if name.startswith(_OPENBAO_KEYS.get(mount.type, ())):
             return f"only OpenBao reads its record {name}"
-        if found := _OPENBAO_SETTINGS.search(move.stores.read(key)):
-            return f"only OpenBao enforces {found[1].decode()} in its record {name}"
+        if setting := _OPENBAO_SETTINGS.search(move.stores.read(key)):
+            return f"only OpenBao enforces {setting[1].decode()} in its record {name}"
         is_key = mount.type == "transit" and name.startswith("policy/")
         if is_key and move.stores.record(key)["type"] > _LAST_SHARED_KEY_TYPE:
             return f"Vault would misread the type of its key {name.removeprefix('policy/')}"
@@ -127,10 +160,9 @@ KINDS: dict[tuple[str, str], Kind] = {
     **{("mounts", name): _SHARED for name in _SHARED_ENGINES},
     **{("auth", name): _SHARED for name in _SHARED_AUTH},
     **{("auth", name): _with_holdfast(role_methods.convert, role_methods.obstacle) for name in role_methods.TYPES},
-    **{
-        ("mounts", name): _with_holdfast(partial(key_mounts.convert, rule), partial(key_mounts.obstacle, rule))
-        for name, rule in (("pki", pki.rule), ("ssh", ssh.rule), ("transit", transit.rule))
-    },
+    ("mounts", "pki"): _key_mount(pki.rule),
+    ("mounts", "ssh"): _key_mount(ssh.rule),
+    ("mounts", "transit"): _key_mount(transit.rule),
     ("mounts", "system"): Kind(_elsewhere),
     ("mounts", "cubbyhole"): Kind(_elsewhere),
     ("mounts", "identity"): Kind(_identity),
@@ -144,38 +176,46 @@ KINDS: dict[tuple[str, str], Kind] = {
 
 def select(move: Move) -> None:
     """Read the mount tables and the identity store, and decide which mounts move."""
-    stores, report, found = move.stores, move.report, _read(move)
+    stores = move.stores
+    report = move.report
+    source_mounts = _read(move)
     if move.outward:
         move.identity.read_own(stores)
     else:
-        move.identity.read_foreign(stores, {mount.prefix: mount for mount in (*built_in(), *found)}["identity/"].data)
-    for mount in found:
+        by_path = {mount.prefix: mount for mount in (*built_in(), *source_mounts)}
+        move.identity.read_foreign(stores, by_path["identity/"].data)
+    for mount in source_mounts:
         if mount.next_options:
             report.problems.append(f"the mount {mount.path} is being upgraded; wait for that, and save a new snapshot")
-        if not (obstacle := _obstacle(move, mount)):
+        obstacle = _obstacle(move, mount)
+        if not obstacle:
             move.mounts[mount.prefix] = mount
             continue
         move.left_mounts[mount.prefix] = mount
-        used = stores.drop_below(mount.data)
-        if (
-            used or mount.type == "kv" or mount.prefix not in move.source.reserved
-        ):  # Otherwise it is built in and empty.
+        has_data = stores.drop_below(mount.data) > 0
+        is_built_in = mount.type != "kv" and mount.prefix in move.source.reserved
+        if has_data or not is_built_in:
             report.left_behind[mount.prefix] = losses.of_mount(stores.old, mount, obstacle)
     for mount in built_in():
         move.mounts.setdefault(mount.prefix, mount)
-    if stores.drop_below(UNMOUNTED_PREFIX) + stores.drop_below(MOVING_PREFIX):
+    unfinished_count = stores.drop_below(UNMOUNTED_PREFIX) + stores.drop_below(MOVING_PREFIX)
+    if unfinished_count:
         report.problems.append("a mount is being disabled, moved or upgraded; wait for that, and save a new snapshot")
 
 
 def _read(move: Move) -> list[MountEntry]:
     """Claim the mount tables and return their entries. As in OpenBao, a whole table replaces single entries."""
-    stores, found = move.stores, list[dict[str, Any]]()
+    stores = move.stores
+    records: list[dict[str, Any]] = []
     for key in ("core/mounts", "core/local-mounts", "core/auth", "core/local-auth"):
-        single = stores.unclaimed(key + "/")
-        found += (stores.record(key)["entries"] or []) if key in stores.old else map(stores.record, single)
-        stores.drop(key, *single)
-    mounts = [MountEntry.from_dict(raw) for raw in found if raw.get("namespace_id") in (None, "", "root")]
-    if len(mounts) < len(found):
+        entry_keys = stores.unclaimed(key + "/")
+        if key in stores.old:
+            records += stores.record(key)["entries"] or []
+        else:
+            records += map(stores.record, entry_keys)
+        stores.drop(key, *entry_keys)
+    mounts = [MountEntry.from_dict(raw) for raw in records if raw.get("namespace_id") in (None, "", "root")]
+    if len(mounts) < len(records):
         move.report.left_behind["namespaces"] = losses.NAMESPACES
     paths = [mount.prefix for mount in mounts]
     if len(set(paths)) < len(paths):
@@ -200,7 +240,10 @@ def _obstacle(move: Move, mount: MountEntry) -> str:
 def convert(move: Move) -> None:
     """Move the data of the selected mounts, and write the target's mount tables."""
     tables: dict[str, list[dict[str, Any]]] = {
-        f"core/{local}{table}": [] for table in ("mounts", "auth") for local in ("", "local-")
+        "core/mounts": [],
+        "core/local-mounts": [],
+        "core/auth": [],
+        "core/local-auth": [],
     }
     for mount in move.mounts.values():
         for name in _PLUGIN_FIELDS:
@@ -218,10 +261,12 @@ def convert(move: Move) -> None:
         stored = json.loads(mount.to_bytes())
         if "token_type" in mount.config:
             stored["config"]["token_type"] = TOKEN_TYPES.index(mount.config["token_type"])
-        tables[f"core/{'local-' if mount.local else ''}{mount.table}"].append(stored)
+        table_key = f"core/local-{mount.table}" if mount.local else f"core/{mount.table}"
+        tables[table_key].append(stored)
     for key, entries in tables.items():
         if move.target.whole_tables:
-            move.stores.put(key, encoding.table("auth" if key.endswith("auth") else "mounts", entries))
+            table_type = "auth" if key.endswith("auth") else "mounts"
+            move.stores.put(key, encoding.table(table_type, entries))
         else:
             for stored in entries:
                 move.stores.put_record(f"{key}/{stored['uuid']}", stored)
@@ -229,8 +274,9 @@ def convert(move: Move) -> None:
 
 def drop_unmounted(move: Move) -> None:
     """Report and drop the data that belongs to no mount. Run this after all mounts have moved."""
-    known = tuple(mount.data for mount in move.mounts.values())
-    keys = [key for top in ("logical/", "auth/") for key in move.stores.unclaimed(top) if not key.startswith(known)]
+    mounted_prefixes = tuple(mount.data for mount in move.mounts.values())
+    unclaimed = move.stores.unclaimed("logical/") + move.stores.unclaimed("auth/")
+    keys = [key for key in unclaimed if not key.startswith(mounted_prefixes)]
     move.stores.drop(*keys)
     if keys:
         move.report.left_behind["unmounted-data"] = "Data that belongs to no mount, so that no client can read it."

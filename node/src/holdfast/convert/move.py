@@ -61,15 +61,18 @@ class Move:
     @property
     def mfa_reason(self) -> str:
         """Return the reason to drop a client whose login requires MFA, or "" if the target has MFA."""
-        return "" if self.target.has_mfa else f"its login requires MFA, which {self.target.title} does not have"
+        if self.target.has_mfa:
+            return ""
+        return f"its login requires MFA, which {self.target.title} does not have"
 
     def mount_of(self, path: str) -> MountEntry | None:
         """Return the source's mount that contains an API path, whether it moves or not."""
         prefix = ""
         for segment in path.split("/"):
             prefix += segment + "/"
-            if found := self.mounts.get(prefix) or self.left_mounts.get(prefix):
-                return found
+            mount = self.mounts.get(prefix) or self.left_mounts.get(prefix)
+            if mount:
+                return mount
         return None
 
     def serves(self, rule: Rule) -> bool:
@@ -79,4 +82,6 @@ class Move:
     def unknown_settings(self, record: Mapping[str, Any], known: Collection[str]) -> str:
         """Return a reason to drop a record that sets fields besides `known`, because they might restrict it, or ""."""
         names = [name for name, value in record.items() if value and name not in known]
-        return f"it has settings that {self.target.title} may not enforce: {listed(names)}" if names else ""
+        if not names:
+            return ""
+        return f"it has settings that {self.target.title} may not enforce: {listed(names)}"

@@ -14,15 +14,29 @@ from holdfast.engines.pki import crl, schemas
 from holdfast.engines.pki.authority import ISSUER_PREFIX, ISSUERS_KEY, KEY_PREFIX, KEYS_KEY, USAGES, Authority, Issuer
 from holdfast.framework.records import SECOND, Record
 
-_BUNDLE, _BUNDLE_LOG = "config/ca_bundle", "config/legacyMigrationBundleLog"
+_BUNDLE = "config/ca_bundle"
+_BUNDLE_LOG = "config/legacyMigrationBundleLog"
 _FIELDS = {
     ISSUERS_KEY: ("default", "default_follows_latest_issuer"),
     KEYS_KEY: ("default",),
     KEY_PREFIX: ("id", "name", "private_key_type", "private_key"),
     ISSUER_PREFIX: (
-        *("id", "name", "key_id", "certificate", "ca_chain", "manual_chain", "serial_number", "not_after_behavior"),
-        *("usage", "revocation_signature_algorithm", "revoked", "revocation_time", "revocation_time_utc"),
-        *("aia_uris", "last_modified", "version"),
+        "id",
+        "name",
+        "key_id",
+        "certificate",
+        "ca_chain",
+        "manual_chain",
+        "serial_number",
+        "not_after_behavior",
+        "usage",
+        "revocation_signature_algorithm",
+        "revoked",
+        "revocation_time",
+        "revocation_time_utc",
+        "aia_uris",
+        "last_modified",
+        "version",
     ),
 }
 # The restrictions of a role that a product lacks, each with the value that restricts nothing.
@@ -54,16 +68,19 @@ def rule(draft: Draft) -> None:
     with draft.checking(schemas.TIDY_KEY):
         draft.records[schemas.TIDY_KEY] = _tidy(draft)
     with draft.checking("config/acme"):
-        refuse(draft.read("config/acme").get("enabled") and "ACME is enabled")
+        if draft.read("config/acme").get("enabled"):
+            refuse("ACME is enabled")
     draft.take("acme/", "config/auto-tidy-last-run")
     pki_crls.convert(draft, authority)
 
 
 def _bundle(draft: Draft) -> None:
     """Drop the CA of Vault before 1.11. Later versions keep it after they have made an issuer of it."""
-    bundle, log = draft.read(_BUNDLE), draft.read(_BUNDLE_LOG)
+    bundle = draft.read(_BUNDLE)
+    log = draft.read(_BUNDLE_LOG)
     draft.take(_BUNDLE + ".bak")
-    certificates = "".join([bundle.get("certificate") or "", *(bundle.get("ca_chain") or ())])
+    chain = bundle.get("ca_chain") or ()
+    certificates = "".join([bundle.get("certificate") or "", *chain])
     digest = hashlib.sha256(certificates.encode()).hexdigest()
     if bundle and log.get("hash") != digest:
         draft.obstacles.append(f"{_BUNDLE} (upgrade to Vault 1.11 or later first)")
@@ -90,7 +107,8 @@ def _authority(draft: Draft) -> Authority:
 
 
 def _issuer(draft: Draft, authority: Authority, issuer: Issuer) -> None:
-    record, can_sign_crls = issuer.record, issuer.can_sign_crls
+    record = issuer.record
+    can_sign_crls = issuer.can_sign_crls
     if record["key_id"] and authority.keys[record["key_id"]].private.public_key() != issuer.certificate.public_key():
         refuse("its key does not match its certificate")
     if issuer.behavior == "always_enforce_err" and draft.move.target is OPENBAO:
@@ -99,7 +117,9 @@ def _issuer(draft: Draft, authority: Authority, issuer: Issuer) -> None:
         refuse("its revocation_signature_algorithm is not supported")
     draft.enforced(record.get("aia_uris") or {}, schemas.ISSUER_URLS)
     if not record.get("version") and record["usage"] & USAGES["crl-signing"]:  # Vault 1.11 had one usage for both.
-        record["usage"] = (record["usage"] | USAGES["ocsp-signing"]) - (0 if can_sign_crls else USAGES["crl-signing"])
+        record["usage"] |= USAGES["ocsp-signing"]
+        if not can_sign_crls:
+            record["usage"] -= USAGES["crl-signing"]
     record["version"] = 1
 
 
@@ -108,7 +128,8 @@ def _role(draft: Draft, path: str, stored: Record) -> Record:
     role = draft.enforced(_IN_OLD_ROLES | stored, schemas.ROLE, ("no_store_metadata",))
     schemas.Role(role)
     lacking = [name for name, neutral in _LACKING.get(target, {}).items() if role[name] and role[name] != neutral]
-    refuse(lacking and f"it does not enforce {listed(lacking)}")
+    if lacking:
+        refuse(f"it does not enforce {listed(lacking)}")
     if target is VAULT and role["not_before_bound"] != "permit":  # In Vault, no request can set not_before.
         draft.changed.append((path, "not_before_bound"))
     templated = role["allowed_domains_template"] or role["allowed_uri_sans_template"]
@@ -123,10 +144,15 @@ def _role(draft: Draft, path: str, stored: Record) -> Record:
 def _tidy(draft: Draft) -> Record:
     """Return the settings of the regular tidy. They are always stored, because only holdfast tidies by default."""
     stored = draft.read(schemas.TIDY_KEY)
-    record = draft.enforced(stored or (schemas.TIDY.new() if draft.move.inward else {}), schemas.AUTO_TIDY, _VAULT_TIDY)
+    settings = stored
+    if not stored and draft.move.inward:
+        settings = schemas.TIDY.new()
+    record = draft.enforced(settings, schemas.AUTO_TIDY, _VAULT_TIDY)
     draft.differences.append((schemas.TIDY_KEY, {differences.AUTO_TIDY: not stored}, record))
-    record["issuer_safety_buffer"] = record["issuer_safety_buffer"] or schemas.TIDY.new()["issuer_safety_buffer"]
-    record["revoked_safety_buffer"] = record["revoked_safety_buffer"] or (0 if draft.move.inward else None)
+    if not record["issuer_safety_buffer"]:
+        record["issuer_safety_buffer"] = schemas.TIDY.new()["issuer_safety_buffer"]
+    if not record["revoked_safety_buffer"]:
+        record["revoked_safety_buffer"] = 0 if draft.move.inward else None
     if draft.move.target is VAULT:
         record |= _VAULT_TIDY
     return record

@@ -6,7 +6,8 @@ from __future__ import annotations
 import re
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from holdfast.api.table import router
 from holdfast.auth import settings
@@ -30,24 +31,31 @@ _ALIASED = {item.name for item in settings.PARAMETERS} | {"ttl", "meta", "secret
 
 def convert(move: Move) -> None:
     """Move all policies, record their rules in `move`, and refuse those that the target would read differently."""
-    stores, paths, stored = move.stores, router().paths, {}
+    stores = move.stores
+    paths = router().paths
+    stored = {}
     for key in stores.unclaimed(PREFIX):
-        name, record = key.removeprefix(PREFIX), stores.record(key)
-        text, expires = record.get("Raw") or "", unix_time(record.get("Expiration"))
+        name = key.removeprefix(PREFIX)
+        record = stores.record(key)
+        text = record.get("Raw") or ""
+        expires = unix_time(record.get("Expiration"))
         # The target brings its own policies for wrapping tokens.
-        if name == WRAPPING or _API + name in move.source.reserved or (expires and expires <= time.time()):
+        is_reserved = name == WRAPPING or _API + name in move.source.reserved
+        has_expired = expires and expires <= time.time()
+        if is_reserved or has_expired:
             stores.drop(key)
             continue
         try:
-            if _API + name in move.target.reserved and _is_vaults_control_group(
-                text
-            ):  # An earlier move has brought it.
-                stores.drop(key)
+            if _API + name in move.target.reserved and _is_vaults_control_group(text):
+                stores.drop(key)  # An earlier move has brought it.
                 continue
             if name == "default" and "scan" in move.target.lacks and '"scan"' in text and _is_built_in(text):
                 text = text.replace(', "scan"', "")
                 move.report.replaced_policies.append(name)
-            problem = "it has an expiration" if expires else next(_problems(move, name, text, paths), "")
+            if expires:
+                problem = "it has an expiration"
+            else:
+                problem = next(_problems(move, name, text, paths), "")
         except hcl.PolicySyntaxError as error:
             problem = str(error)
         _refuse(move, name, problem)
@@ -97,17 +105,14 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
     if "comment" in attributes and not move.inward:
         yield "it has the attribute comment outside a path block"
     for path, body in blocks:
-        for word in (*body, *(body.get("capabilities") or ())):
+        capabilities = body.get("capabilities") or ()
+        for word in (*body, *capabilities):
             if word in move.target.lacks:
                 yield f'path "{path}": {word} is not supported'
     if move.target is VAULT and (repeated := _repeated_attribute(text)):
         yield f"a block sets {repeated} twice"
     if not move.involves_holdfast:  # Only the paths with templates matter then.
-        move.policies[name] = [
-            Rule(path, False, False, Permission(frozenset({*(body.get("capabilities") or ()), body.get("policy", "")})))
-            for path, body in blocks
-            if "{{" in path
-        ]
+        move.policies[name] = [_literal_rule(path, body) for path, body in blocks if "{{" in path]
         return
     rules = all_rules(text, paths)
     move.policies[name] = [rule for _, rule in rules]
@@ -119,11 +124,21 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
             differs = "deny" in granted or rule.permission != Permission(granted)
         else:
             # A rule for a folder is written with a final slash, and a rule that differs in case names the same object.
-            harmless = {"deny", "sudo", "scan", *(("list", "read") if "list" in granted else ())}
+            harmless = {"deny", "sudo", "scan"}
+            if "list" in granted:
+                harmless |= {"list", "read"}
             same_object = path.removeprefix("/").removesuffix("*").lower() == rule.path.lower()
-            differs = not same_object and not granted - harmless <= set(literal.capabilities(rule.path))
+            significant = granted - harmless
+            differs = not same_object and not significant.issubset(literal.capabilities(rule.path))
         if reason := differences.check(move, _API + name, {differences.RESPELLED_PATH: differs}):
             yield f'holdfast reads the path "{path}" as "{rule.path}", but {reason}'
+
+
+def _literal_rule(path: str, body: Mapping[str, Any]) -> Rule:
+    """Return a rule with only the path and the capabilities of a block, as they are written."""
+    capabilities = set(body.get("capabilities") or ())
+    capabilities.add(body.get("policy", ""))
+    return Rule(path, False, False, Permission(frozenset(capabilities)))
 
 
 def _repeated_attribute(text: str) -> str:
@@ -131,7 +146,9 @@ def _repeated_attribute(text: str) -> str:
 
     Vault rejects that since version 1.21.
     """
-    for _, body, _ in () if text.lstrip().startswith("{") else syntax.parse(text):
+    if text.lstrip().startswith("{"):
+        return ""
+    for _, body, _ in syntax.parse(text):
         if isinstance(body, syntax.Object):
             for name, count in Counter(keys[0] for keys, _, _ in body).items():
                 if count > 1:
@@ -139,51 +156,75 @@ def _repeated_attribute(text: str) -> str:
     return ""
 
 
-def _overlap(one: Rule, other: Rule) -> bool:
+def _overlap(rule: Rule, other: Rule) -> bool:
     """Return whether some path matches both rules, ignoring case."""
-    first, second = one.path.lower().split("/"), other.path.lower().split("/")
-    for count, (left, right) in enumerate(zip(first, second, strict=False), 1):
-        left_open, right_open = one.prefix and count == len(first), other.prefix and count == len(second)
+    left_segments = rule.path.lower().split("/")
+    right_segments = other.path.lower().split("/")
+    for count, (left, right) in enumerate(zip(left_segments, right_segments, strict=False), 1):
+        left_open = rule.prefix and count == len(left_segments)
+        right_open = other.prefix and count == len(right_segments)
         if left_open or right_open:
-            return (
-                "+" in (left, right)
-                or (left_open and right.startswith(left))
-                or (right_open and left.startswith(right))
-            )
+            if "+" in (left, right):
+                return True
+            if left_open and right.startswith(left):
+                return True
+            return right_open and left.startswith(right)
         if left != right and "+" not in (left, right):
             return False
-    return len(first) == len(second)
+    return len(left_segments) == len(right_segments)
 
 
 def _depends_on_spelling(rule: Rule, paths: Paths) -> bool:
     """Return whether OpenBao and Vault let a client avoid a rule by spelling a path or a parameter differently."""
     permission = rule.permission
     if "deny" in permission.capabilities:
-        return rule.path.startswith(paths.built_in) and (not rule.prefix or bool(_CASELESS.match(rule.path)))
-    limited = {*permission.denied, *(permission.allowed if "*" in permission.allowed else ())}
-    return (any(permission.denied.values()) or not limited.isdisjoint(_ALIASED)) and any(
-        _overlap(rule, Rule(prefix, True, False, permission)) for prefix in paths.built_in
-    )
+        if not rule.path.startswith(paths.built_in):
+            return False
+        return not rule.prefix or bool(_CASELESS.match(rule.path))
+    limited_parameters = set(permission.denied)
+    if "*" in permission.allowed:
+        limited_parameters.update(permission.allowed)
+    denies_values = any(permission.denied.values())
+    if not denies_values and limited_parameters.isdisjoint(_ALIASED):
+        return False
+    return any(_overlap(rule, Rule(prefix, True, False, permission)) for prefix in paths.built_in)
+
+
+def _has_inner_wildcard(value: object) -> bool:
+    """Return whether a parameter's value is a `*`, or has one that is not at either end."""
+    return isinstance(value, str) and (value == "*" or "*" in value[1:-1])
+
+
+def _rule_differences(rule: Rule, paths: Paths, kv1_prefixes: list[str]) -> dict[differences.Difference, object]:
+    """Return which differences apply to one rule of a policy."""
+    permission = rule.permission
+    depends_on_spelling = _depends_on_spelling(rule, paths)
+    allows_values = any(permission.allowed.values())
+    denied_values = [value for values in permission.denied.values() for value in values]
+    pagination_differs = False
+    if permission.page:
+        in_kv1 = any(_overlap(rule, Rule(prefix, True, False, permission)) for prefix in kv1_prefixes)
+        pagination_differs = in_kv1 or "scan" in permission.capabilities
+    return {
+        differences.STRICT_MATCHING: depends_on_spelling,
+        differences.PARAMETER_VALUES: allows_values or (denied_values and not depends_on_spelling),
+        differences.DENIED_WILDCARDS: any(map(_has_inner_wildcard, denied_values)),
+        differences.PAGINATION: pagination_differs,
+    }
 
 
 def _report_differences(move: Move, paths: Paths) -> None:
     """Report the policies whose text moves, but whose effect depends on the product."""
-    kv1 = [one for one in move.mounts.values() if one.type == "kv" and (one.options or {}).get("version") != "2"]
-    for name, rules in move.policies.items() if move.involves_holdfast else ():
-        problem = ""
-        for rule in filter(move.serves, rules):
-            permission, spelling = rule.permission, _depends_on_spelling(rule, paths)
-            denied = [value for values in permission.denied.values() for value in values]
-            in_kv1 = (_overlap(rule, Rule(mount.prefix, True, False, permission)) for mount in kv1)
-            applies = {
-                differences.STRICT_MATCHING: spelling,
-                differences.PARAMETER_VALUES: any(permission.allowed.values()) or (denied and not spelling),
-                differences.DENIED_WILDCARDS: any(
-                    isinstance(one, str) and (one == "*" or "*" in one[1:-1]) for one in denied
-                ),
-                differences.PAGINATION: permission.page and ("scan" in permission.capabilities or any(in_kv1)),
-            }
-            if reason := differences.check(move, _API + name, applies):
-                problem = f'path "{rule.path}": {reason}'
-        _refuse(move, name, problem)
+    kv1_prefixes = []
+    for mount in move.mounts.values():
+        if mount.type == "kv" and (mount.options or {}).get("version") != "2":
+            kv1_prefixes.append(mount.prefix)
+    if move.involves_holdfast:
+        for name, rules in move.policies.items():
+            problem = ""
+            for rule in filter(move.serves, rules):
+                applies = _rule_differences(rule, paths, kv1_prefixes)
+                if reason := differences.check(move, _API + name, applies):
+                    problem = f'path "{rule.path}": {reason}'
+            _refuse(move, name, problem)
     move.report.notes.append(f"A policy rule with a wildcard also matches API paths that only {move.target.title} has.")

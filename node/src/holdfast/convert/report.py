@@ -49,28 +49,32 @@ class Report:
     def refusals(self) -> list[str]:
         """Return the sentences that say why the snapshot is not converted, or an empty list."""
         missing = sorted(name for name in self.left_behind if not self.accepts(name))
+        if not missing:
+            return list(self.problems)
         consent = f"the move would leave behind {', '.join(missing)}; name each with --leave-behind to accept that"
-        return [*self.problems, *([consent] if missing else [])]
+        return [*self.problems, consent]
 
     def as_dict(self) -> dict[str, Any]:
         """Return the report as the JSON object that the command prints."""
+        left_behind = []
+        for name, what in sorted(self.left_behind.items()):
+            left_behind.append({"name": name, "what": what, "accepted": self.accepts(name)})
+        log_in_again = []
+        for kind, name, reason in sorted(self.log_in_again):
+            log_in_again.append({"kind": kind, "name": name, "reason": reason})
+        changed_settings = [{"name": name, "field": setting} for name, setting in sorted(self.changed_settings)]
         return {
             "ok": not self.refusals,
             "from": {"product": self.source, "version": self.version},
             "to": self.target,
             "seal": self.seal,
             "moves": dict(self.moves),
-            "left_behind": [
-                {"name": name, "what": what, "accepted": self.accepts(name)}
-                for name, what in sorted(self.left_behind.items())
-            ],
+            "left_behind": left_behind,
             "refusals": self.refusals,
-            "log_in_again": [
-                {"kind": kind, "name": name, "reason": reason} for kind, name, reason in sorted(self.log_in_again)
-            ],
+            "log_in_again": log_in_again,
             "kept_tokens": self.kept_tokens,
             "replaced_policies": self.replaced_policies,
-            "changed_settings": [{"name": name, "field": setting} for name, setting in sorted(self.changed_settings)],
+            "changed_settings": changed_settings,
             "audit_files": self.audit_files,
             "notes": self.notes,
         }
@@ -78,6 +82,8 @@ class Report:
 
 def listed(names: Iterable[str]) -> str:
     """Return the first few of `names` in order, and the number of the others, for use in a sentence."""
-    found = sorted(set(names))
-    more = f" and {len(found) - _MAX_LISTED} more" if len(found) > _MAX_LISTED else ""
-    return ", ".join(found[:_MAX_LISTED]) + more
+    distinct = sorted(set(names))
+    text = ", ".join(distinct[:_MAX_LISTED])
+    if len(distinct) > _MAX_LISTED:
+        text += f" and {len(distinct) - _MAX_LISTED} more"
+    return text

@@ -29,7 +29,8 @@ _FOREIGN_CIDRS = "BoundCIDRs"  # The key of `bound_cidrs` in a Kubernetes role o
 
 def obstacle(move: Move, mount: MountEntry) -> str:
     """Return why a mount cannot move, or "" if it can."""
-    stores, target = move.stores, move.target.title
+    stores = move.stores
+    target = move.target.title
     if not move.target.has_mfa and move.identity.any_login_needs_mfa(mount):
         return f"some of its logins may require MFA, which {target} does not have"
     for key in stores.unclaimed(mount.data):
@@ -38,14 +39,18 @@ def obstacle(move: Move, mount: MountEntry) -> str:
             return f"{target} does not read its record {name}"
     if mount.data + CONFIG not in stores.old:
         return ""
-    config, schema = stores.record(mount.data + CONFIG), _SCHEMAS[mount.type][0]
+    config = stores.record(mount.data + CONFIG)
+    schema = _SCHEMAS[mount.type][0]
     problem = schema.problem(config) if mount.type == _KUBERNETES else jwt.config_problem(config)
-    return f"{target} cannot use its config ({problem})" if problem else move.unknown_settings(config, schema.new())
+    if problem:
+        return f"{target} cannot use its config ({problem})"
+    return move.unknown_settings(config, schema.new())
 
 
 def convert(move: Move, mount: MountEntry) -> None:
     """Move the settings of a mount, and those of its roles that the target enforces."""
-    stores, schema = move.stores, _SCHEMAS[mount.type][1]
+    stores = move.stores
+    schema = _SCHEMAS[mount.type][1]
     role_types = set()
     for key in stores.unclaimed(mount.data + ROLES):
         role = stores.record(key)
@@ -63,26 +68,39 @@ def convert(move: Move, mount: MountEntry) -> None:
             stores.put_record(key, role)
         stores.drop(key)
     if mount.data + CONFIG in stores.old:
-        config = stores.record(mount.data + CONFIG)
-        if mount.type == _KUBERNETES:
-            config.setdefault("disable_iss_validation", False)  # Versions without this setting always check the issuer.
-        applies = _of_kubernetes(config) if mount.type == _KUBERNETES else _of_jwt(move, config, role_types)
-        differences.check(move, mount.prefix + CONFIG, applies, config)
-        for name in ("jwt_validation_pubkeys", "pem_keys") if move.outward else ():
+        _convert_config(move, mount, role_types)
+
+
+def _convert_config(move: Move, mount: MountEntry, role_types: set[str]) -> None:
+    """Move the settings of a mount that has roles of these types."""
+    config = move.stores.record(mount.data + CONFIG)
+    if mount.type == _KUBERNETES:
+        config.setdefault("disable_iss_validation", False)  # Versions without this setting always check the issuer.
+        applies = _of_kubernetes(config)
+    else:
+        applies = _of_jwt(move, config, role_types)
+    differences.check(move, mount.prefix + CONFIG, applies, config)
+    if move.outward:
+        for name in ("jwt_validation_pubkeys", "pem_keys"):
             if config.get(name):  # The other products read one key from each item.
                 config[name] = [block for text in config[name] for block in signatures.usable_blocks(text)]
-        stores.put_record(mount.data + CONFIG, config)
+    move.stores.put_record(mount.data + CONFIG, config)
 
 
 def _binds_a_number(role: Record) -> bool:
-    bound = (role.get("bound_claims") or {}).values()
-    values = (one for value in bound for one in (value if isinstance(value, list) else [value]))
-    return any(isinstance(one, int | float | Number) and not isinstance(one, bool) for one in values)
+    bound_claims = role.get("bound_claims") or {}
+    for bound in bound_claims.values():
+        alternatives = bound if isinstance(bound, list) else [bound]
+        for value in alternatives:
+            if isinstance(value, int | float | Number) and not isinstance(value, bool):
+                return True
+    return False
 
 
 def _of_jwt(move: Move, config: Record, role_types: set[str]) -> dict[Difference, object]:
     """Return which differences apply to the settings of a JWT or OIDC mount that has roles of these types."""
-    url, issuer = config.get("oidc_discovery_url"), config.get("bound_issuer")
+    url = config.get("oidc_discovery_url")
+    issuer = config.get("bound_issuer")
     return {
         # All products check the issuer of a browser login. Out of holdfast, the check must also hold for later roles.
         differences.JWT_ISSUER: url and not issuer and (move.outward or "jwt" in role_types),

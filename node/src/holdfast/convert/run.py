@@ -66,21 +66,25 @@ async def _convert(archive: BinaryIO, options: Options) -> Report:
         def spool() -> Spool:
             return Spool(stack.enter_context(tempfile.TemporaryFile(dir=options.folder)))
 
-        old, new = spool(), spool() if options.output else Spool(None)
+        old = spool()
+        new = spool() if options.output else Spool(None)
         verified = old.read_archive(archive, options.progress)
-        source, target = _product_of(old), options.target
+        source = _product_of(old)
+        target = options.target
         if source is target or (source, target) == (VAULT, OPENBAO):
             raise ConversionError(
                 f"this is a snapshot of {source.title}, which {target.title} reads without conversion; restore it as "
                 "it is"
             )
         config = unlock.seal_config(old)
-        given = options.credentials(source, config)
-        seal = await unlock.open_seal(old, config, given, options.seals)
+        credentials = options.credentials(source, config)
+        seal = await unlock.open_seal(old, config, credentials, options.seals)
         stack.push_async_callback(seal.close)
-        stores = Stores(old, new, await unlock.open_keyring(old, seal, verified), options.progress)
-        report = Report(source.name, "", target.name, config.type, {name.strip("/") for name in options.leave_behind})
-        _apply_rules(Move(source, target, stores, report, given.tokens))
+        keyring = await unlock.open_keyring(old, seal, verified)
+        stores = Stores(old, new, keyring, options.progress)
+        accepted = {name.strip("/") for name in options.leave_behind}
+        report = Report(source.name, "", target.name, config.type, accepted)
+        _apply_rules(Move(source, target, stores, report, credentials.tokens))
         if options.output and not report.refusals:
             with options.output() as out:
                 meta = replace(verified.meta, size=new.size)
@@ -113,7 +117,8 @@ def _add_notes(move: Move) -> None:
             "Batch tokens and wrapping tokens in JWT format stop working. A snapshot does not show who holds them.",
             "holdfast does not encrypt the names of KV version 2 secrets, so anyone with a snapshot can read them.",
         )
-    if unused := report.accepted - {name.strip("/") for name in (*report.left_behind, AGENT_REGISTRY)}:
+    valid_names = {name.strip("/") for name in (*report.left_behind, AGENT_REGISTRY)}
+    if unused := report.accepted - valid_names:
         report.notes.append(f"These names match nothing that is left behind: {listed(unused)}.")
 
 

@@ -72,7 +72,8 @@ class Spool:
                 progress("Writing", done, len(self))
                 yield key, self.get(key)
 
-        writer, remaining = ArchiveWriter(meta, mtime), entries()
+        writer = ArchiveWriter(meta, mtime)
+        remaining = entries()
         out.write(writer.start())
         while piece := encode_entries(remaining, _PIECE):
             out.write(writer.state(piece))

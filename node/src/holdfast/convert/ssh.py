@@ -34,16 +34,22 @@ def rule(draft: Draft) -> None:
 
 def _issuer(draft: Draft) -> Record:
     """Return the CA in the form of OpenBao's issuers, or {} if there is none."""
-    public, private = draft.read(PUBLIC_KEY), draft.read(PRIVATE_KEY)
-    issuers, default = draft.take("config/issuer/"), draft.read("config/issuers").get("default")
+    public = draft.read(PUBLIC_KEY)
+    private = draft.read(PRIVATE_KEY)
+    issuers = draft.take("config/issuer/")
+    default = draft.read("config/issuers").get("default")
     # OpenBao keeps the earlier records after it has made an issuer of them, even if that is deleted.
     if not (draft.take("config/migrationLog") or issuers):
-        return {"public_key": public["key"], "private_key": private["key"]} if public or private else {}
+        if not public and not private:
+            return {}
+        return {"public_key": public["key"], "private_key": private["key"]}
     if not issuers:
         return {}
-    refuse(len(issuers) > 1 and f"it has {len(issuers)} issuers, and only one is supported")
+    if len(issuers) > 1:
+        refuse(f"it has {len(issuers)} issuers, and only one is supported")
     issuer = draft.known(draft.read(issuers[0]), ("id", "name", "public_key", "private_key", "version"))
-    refuse(issuer["id"] != default and "its issuer is not the default one")
+    if issuer["id"] != default:
+        refuse("its issuer is not the default one")
     draft.changed += [(_CA, "issuer_id"), (_CA, "issuer_name")]
     return issuer
 

@@ -21,7 +21,9 @@ class Stores:
     """
 
     def __init__(self, old: Spool, new: Spool, keyring: Keyring, progress: Progress) -> None:
-        self.old, self.new, self.keyring = old, new, keyring
+        self.old = old
+        self.new = new
+        self.keyring = keyring
         self.last_read = ""
         self._progress = progress
         self._claimed: set[str] = set()
@@ -58,7 +60,8 @@ class Stores:
     def carry(self, key: str, *, encrypted: bool = True) -> None:
         """Claim an old key and move its value unchanged. If it is `encrypted`, check that the keyring decrypts it."""
         self.drop(key)
-        self.last_read, value = key, self.old.get(key)
+        value = self.old.get(key)
+        self.last_read = key
         if encrypted:
             self.keyring.decrypt(key, value)
         self.new.add(key, value)

@@ -42,7 +42,9 @@ from holdfast.seals.types import RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_CON
 VERSIONS = "core/versions/"
 _QUOTAS = "sys/quotas/rate-limit/"
 _FIRST_OPENBAO = "2.1.0"  # The first version that reads one entry for each mount.
-ALWAYS, TO_VAULT, NEVER = "always", "from OpenBao to Vault", "never"
+ALWAYS = "always"
+TO_VAULT = "from OpenBao to Vault"
+NEVER = "never"
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,22 +115,13 @@ RULES = (
 
 def convert(move: Move) -> None:
     """Apply `RULES`, and write the keys without which the target would not start."""
-    stores, to_vault = move.stores, move.source is OPENBAO and move.target is VAULT
+    stores = move.stores
+    to_vault = move.source is OPENBAO and move.target is VAULT
     _convert_seal(move)
-    for key in stores.unclaimed(_QUOTAS) if to_vault else ():
-        quota = stores.record(key)
-        if quota.get("namespace_path") not in (None, "", "root") or quota.get("mount_path") in move.left_mounts:
-            stores.drop(key)  # It stays behind with its namespace or mount.
+    if to_vault:
+        _drop_quotas_left_behind(move)
     for rule in RULES:
-        keys = [key for name in rule.keys for key in stores.unclaimed(name) if key == name or name.endswith("/")]
-        if rule.carried == ALWAYS or (rule.carried == TO_VAULT and to_vault):
-            for key in keys:
-                stores.carry(key, encrypted=key not in _PLAIN)
-        elif keys:
-            stores.drop(*keys)
-            if rule.name:
-                objects = losses.counted(stores.old, rule.objects)
-                move.report.left_behind[rule.name] = rule.what + (f" The snapshot has {objects}." if objects else "")
+        _apply_rule(move, rule, to_vault=to_vault)
     root_key = upgrade_entries(stores.keyring, stores.keyring)[ROOT_KEY_KEY]
     stores.put(move.target.root_key, stores.keyring.decrypt(ROOT_KEY_KEY, root_key))
     if move.inward:
@@ -141,16 +134,46 @@ def convert(move: Move) -> None:
         stores.put_record(VERSIONS + _FIRST_OPENBAO, installed)
 
 
+def _drop_quotas_left_behind(move: Move) -> None:
+    """Drop the rate limits that stay behind with their namespace or mount."""
+    for key in move.stores.unclaimed(_QUOTAS):
+        quota = move.stores.record(key)
+        in_namespace = quota.get("namespace_path") not in (None, "", "root")
+        if in_namespace or quota.get("mount_path") in move.left_mounts:
+            move.stores.drop(key)
+
+
+def _apply_rule(move: Move, rule: Rule, *, to_vault: bool) -> None:
+    """Carry or drop the keys of one rule, and report a loss that needs consent."""
+    stores = move.stores
+    keys = []
+    for name in rule.keys:
+        is_folder = name.endswith("/")
+        keys += [key for key in stores.unclaimed(name) if is_folder or key == name]
+    if rule.carried == ALWAYS or (rule.carried == TO_VAULT and to_vault):
+        for key in keys:
+            stores.carry(key, encrypted=key not in _PLAIN)
+    elif keys:
+        stores.drop(*keys)
+        if rule.name:
+            description = rule.what
+            if objects := losses.counted(stores.old, rule.objects):
+                description += f" The snapshot has {objects}."
+            move.report.left_behind[rule.name] = description
+
+
 def drop_unknown(move: Move) -> None:
     """Drop the keys that no rule has claimed, which needs the operator's consent for each area that has some."""
-    mounts, areas = {mount.data: mount.prefix for mount in move.mounts.values()}, defaultdict(list)
+    mounts = {mount.data: mount.prefix for mount in move.mounts.values()}
+    areas = defaultdict(list)
     for key in move.stores.unclaimed():
         first, second, third, *_ = (*key.split("/"), "", "")
         if prefix := mounts.get(f"{first}/{second}/"):
             area = prefix + third
         else:  # Deeper segments may be dates or IDs, and the name must be the same in the next snapshot.
             area = f"{first}/{second}" if first in ("core", "sys") else first
-        areas["-".join(["unknown", *re.findall(r"\w+", area, re.ASCII)])].append(key)
+        words = re.findall(r"\w+", area, re.ASCII)
+        areas["-".join(["unknown", *words])].append(key)
     for name, keys in areas.items():
         move.stores.drop(*keys)
         move.report.left_behind[name] = (
@@ -166,7 +189,9 @@ def place_of(key: str) -> str:
 
 
 def _convert_seal(move: Move) -> None:
-    stores, kind, target = move.stores, move.report.seal, move.target
+    stores = move.stores
+    kind = move.report.seal
+    target = move.target
     config = json.loads(stores.old.get(SEAL_CONFIG_KEY))
     stores.drop(SEAL_CONFIG_KEY)
     # Without `stored_shares`, Vault takes the unseal keys for shares of the root key.
@@ -179,24 +204,34 @@ def _convert_seal(move: Move) -> None:
 
 def _raft_keyring() -> dict[str, Any]:
     """Return a new key and certificate for the Raft port of OpenBao or Vault, which all their servers share."""
-    key, name, now = ec.generate_private_key(ec.SECP521R1()), f"raft-{uuid.uuid4()}", datetime.now(UTC)
+    key = ec.generate_private_key(ec.SECP521R1())
+    name = f"raft-{uuid.uuid4()}"
+    now = datetime.now(UTC)
     subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
     purposes = [ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH]
-    builder = x509.CertificateBuilder(
-        subject,
-        subject,
-        key.public_key(),
-        x509.random_serial_number(),
-        now - timedelta(days=1),
-        now + timedelta(days=10950),
+    usage = x509.KeyUsage(
+        digital_signature=True,
+        content_commitment=False,
+        key_encipherment=True,
+        data_encipherment=False,
+        key_agreement=True,
+        key_cert_sign=True,
+        crl_sign=False,
+        encipher_only=False,
+        decipher_only=False,
     )
-    for extension, critical in (
-        (x509.SubjectAlternativeName([x509.DNSName(name)]), False),
-        (x509.BasicConstraints(ca=True, path_length=None), True),
-        (x509.KeyUsage(True, False, True, False, True, True, False, False, False), True),
-        (x509.ExtendedKeyUsage(purposes), False),
-    ):
-        builder = builder.add_extension(extension, critical)
+    builder = x509.CertificateBuilder(
+        issuer_name=subject,
+        subject_name=subject,
+        public_key=key.public_key(),
+        serial_number=x509.random_serial_number(),
+        not_valid_before=now - timedelta(days=1),
+        not_valid_after=now + timedelta(days=10950),
+    )
+    builder = builder.add_extension(x509.SubjectAlternativeName([x509.DNSName(name)]), critical=False)
+    builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+    builder = builder.add_extension(usage, critical=True)
+    builder = builder.add_extension(x509.ExtendedKeyUsage(purposes), critical=False)
     certificate = builder.sign(key, hashes.SHA512()).public_bytes(serialization.Encoding.DER)
     private = key.private_numbers()
     point = private.public_numbers

@@ -27,7 +27,8 @@ from holdfast.core.policy.store import ALLOWS_SLASHES
 from holdfast.framework.records import Record
 from holdfast.identity.profile import Profile
 
-_SLASHES, _WILDCARDS = "AllowSlashesInIdentityTemplates", "AllowWildcardsInIdentityTemplates"
+_SLASHES = "AllowSlashesInIdentityTemplates"
+_WILDCARDS = "AllowWildcardsInIdentityTemplates"
 _FIRST_WITH_SETTINGS = [2, 6]  # Earlier versions of OpenBao use every value.
 _TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}", re.DOTALL)
 _CHOSEN_VALUE = re.compile(r"\{\{[^}]*(?:\.name\s*\}|metadata\.)")  # A template whose value is not a generated ID.
@@ -39,12 +40,17 @@ _OTHER_PATHS = re.compile(r"^\+?$|/|\*$")  # An unusual value that names more th
 
 def converted(move: Move, policy: Record, rules: Collection[Rule]) -> Record:
     """Return a stored policy with the settings by which the target expands its templates most like the source."""
-    slashes = bool(policy.get(ALLOWS_SLASHES if move.source is HOLDFAST else _SLASHES))
+    slash_setting = ALLOWS_SLASHES if move.source is HOLDFAST else _SLASHES
+    slashes = bool(policy.get(slash_setting))
     policy = {name: value for name, value in policy.items() if name != ALLOWS_SLASHES}
     if move.target is OPENBAO:
-        only_denies = {_denies(rule) for rule in rules if _CHOSEN_VALUE.search(rule.path)} == {True}
-        return policy | {_SLASHES: only_denies or (slashes and move.source is HOLDFAST), _WILDCARDS: only_denies}
-    return policy | {ALLOWS_SLASHES: True} if slashes and move.inward else policy
+        templated_rules = [rule for rule in rules if _CHOSEN_VALUE.search(rule.path)]
+        only_denies = bool(templated_rules) and all(map(_denies, templated_rules))
+        policy[_SLASHES] = only_denies or (slashes and move.source is HOLDFAST)
+        policy[_WILDCARDS] = only_denies
+    elif slashes and move.inward:
+        policy[ALLOWS_SLASHES] = True
+    return policy
 
 
 def _denies(rule: Rule) -> bool:
@@ -60,12 +66,16 @@ def _foreign_values(profile: Profile) -> dict[str, str]:
         maps: dict[str, Mapping[str, str]] = {"metadata": alias.metadata, "custom_metadata": alias.custom_metadata}
         owners[f"entity.aliases.{alias.mount_accessor}"] = alias.id, alias.name, maps
     for group in profile.groups:
-        for place in (f"groups.ids.{group.id}", *(() if "." in group.name else (f"groups.names.{group.name}",))):
-            owners[place] = group.id, group.name, {"metadata": group.metadata}
+        owners[f"groups.ids.{group.id}"] = group.id, group.name, {"metadata": group.metadata}
+        if "." not in group.name:
+            owners[f"groups.names.{group.name}"] = group.id, group.name, {"metadata": group.metadata}
     values: dict[str, str] = {}
     for place, (identifier, name, maps) in owners.items():
-        values |= {f"identity.{place}.id": identifier, f"identity.{place}.name": name}
-        values |= {f"identity.{place}.{label}.{key}": found[key] for label, found in maps.items() for key in found}
+        values[f"identity.{place}.id"] = identifier
+        values[f"identity.{place}.name"] = name
+        for label, metadata in maps.items():
+            for key, value in metadata.items():
+                values[f"identity.{place}.{label}.{key}"] = value
     return values
 
 
@@ -77,14 +87,54 @@ def _applies(product: Product, policy: Record, rule: Rule, values: list[str | No
     if None in values:
         return {False}
     text = "".join(filter(None, values))
-    slash, wildcard = "/" in text, "*" in text or "+" in text
-    if product is HOLDFAST and _denies(rule) and any(_WILDCARD.search(value or "") for value in values):
-        return {True, False}  # It denies only the path that has that very character.
+    has_slash = "/" in text
+    has_wildcard = "*" in text or "+" in text
+    if product is HOLDFAST and _denies(rule):
+        if any(_WILDCARD.search(value or "") for value in values):
+            return {True, False}  # It denies only the path that has that very character.
+        return {True}
     if product is HOLDFAST:
-        return {_denies(rule) or not (wildcard or (slash and not policy.get(ALLOWS_SLASHES)))}
+        slash_refused = has_slash and not policy.get(ALLOWS_SLASHES)
+        return {not has_wildcard and not slash_refused}
     if product is OPENBAO:
-        return {bool((policy.get(_SLASHES) or not slash) and (policy.get(_WILDCARDS) or not wildcard))}
-    return {True, not wildcard}
+        slash_refused = has_slash and not policy.get(_SLASHES)
+        wildcard_refused = has_wildcard and not policy.get(_WILDCARDS)
+        return {not slash_refused and not wildcard_refused}
+    return {True, not has_wildcard}
+
+
+def _templated_rules(move: Move) -> list[tuple[str, Rule, list[str]]]:
+    """Return the policy's name, the rule and its templates for each rule that the target may expand differently."""
+    templated = []
+    for name, rules in move.policies.items():
+        for rule in rules:
+            if not move.serves(rule) or "{{" not in rule.path:
+                continue
+            if rule.path == _OWN_ENTITY and move.target is not VAULT:
+                continue
+            templates = _TEMPLATE.findall(rule.path)
+            if templates != ["identity.entity.id"]:
+                templated.append((name, rule, templates))
+    return templated
+
+
+def _is_from_early_openbao(move: Move) -> bool:
+    """Return whether the source is an OpenBao that has no settings for templates yet."""
+    if move.source is not OPENBAO:
+        return False
+    version = [int(number) for number in re.findall(r"\d+", move.report.version)]
+    return version < _FIRST_WITH_SETTINGS
+
+
+def _gains_access(rule: Rule, applied: set[bool], will_apply: set[bool], unusual_values: list[str]) -> bool:
+    """Return whether a rule may grant more or deny less, given the results of `_applies` in source and target."""
+    if _denies(rule):
+        return True in applied and False in will_apply
+    if rule.path == _OWN_ENTITY:
+        return False
+    if unusual_values and not any(map(_OTHER_PATHS.search, unusual_values)):
+        return False
+    return False in applied and True in will_apply
 
 
 def report(move: Move, stored: Mapping[str, tuple[Record, Record]]) -> None:
@@ -92,36 +142,31 @@ def report(move: Move, stored: Mapping[str, tuple[Record, Record]]) -> None:
 
     `stored` has the old and the new record of each policy that moves.
     """
-    served = [(name, rule) for name, found in move.policies.items() for rule in found if move.serves(rule)]
-    rules = [(name, rule, _TEMPLATE.findall(rule.path)) for name, rule in served if "{{" in rule.path]
-    rules = [row for row in rules if row[2] != ["identity.entity.id"]]
-    if move.target is not VAULT:
-        rules = [row for row in rules if row[1].path != _OWN_ENTITY]
-    is_earlier = (
-        move.source is OPENBAO and list(map(int, re.findall(r"\d+", move.report.version))) < _FIRST_WITH_SETTINGS
-    )
-    gains, unusual = defaultdict(set), set()
-    used = {template for _, _, templates in rules for template in templates}
-    for profile in move.identity.profiles() if rules else ():
-        foreign = _foreign_values(profile)
-        old, new = (profile.values(used) if one is HOLDFAST else foreign for one in (move.source, move.target))
+    rules = _templated_rules(move)
+    used_every_value = _is_from_early_openbao(move)
+    if not rules:
+        return
+    gains = defaultdict(set)
+    affected_policies = set()
+    used_templates = {template for _, _, templates in rules for template in templates}
+    for profile in move.identity.profiles():
+        foreign_values = _foreign_values(profile)
+        old_values = profile.values(used_templates) if move.source is HOLDFAST else foreign_values
+        new_values = profile.values(used_templates) if move.target is HOLDFAST else foreign_values
         for name, rule, templates in rules:
-            before, after = ([values.get(template) for template in templates] for values in (old, new))
-            odd = [value for value in (*before, *after) if value is not None and _UNUSUAL.search(value)]
-            if before == after and not odd:
+            before = [old_values.get(template) for template in templates]
+            after = [new_values.get(template) for template in templates]
+            unusual_values = [value for value in (*before, *after) if value is not None and _UNUSUAL.search(value)]
+            if before == after and not unusual_values:
                 continue
-            did = _applies(
-                move.source, {_SLASHES: True, _WILDCARDS: True} if is_earlier else stored[name][0], rule, before
-            )
-            will = _applies(move.target, stored[name][1], rule, after)
+            old_policy, new_policy = stored[name]
+            if used_every_value:
+                old_policy = {_SLASHES: True, _WILDCARDS: True}
+            applied = _applies(move.source, old_policy, rule, before)
+            will_apply = _applies(move.target, new_policy, rule, after)
             if None not in before or None not in after:
-                unusual.add(name)
-            if _denies(rule):
-                gained = True in did and False in will
-            else:
-                harmless = rule.path == _OWN_ENTITY or (odd and not any(map(_OTHER_PATHS.search, odd)))
-                gained = False in did and True in will and not harmless
-            if gained:
+                affected_policies.add(name)
+            if _gains_access(rule, applied, will_apply, unusual_values):
                 gains[name].add(profile.entity.name)
     for name, entities in sorted(gains.items()):
         move.report.problems.append(
@@ -130,22 +175,29 @@ def report(move: Move, stored: Mapping[str, tuple[Record, Record]]) -> None:
             "its name; change the value or the policy, and save a new snapshot"
         )
     if move.target is VAULT:
-        unusual |= {name for name, rule, _ in rules if _CHOSEN_VALUE.search(rule.path) and rule.path != _OWN_ENTITY}
+        for name, rule, _ in rules:
+            if _CHOSEN_VALUE.search(rule.path) and rule.path != _OWN_ENTITY:
+                affected_policies.add(name)
         effect = "In Vault, a template value that is empty or has /, * or + may widen a rule to other paths"
     else:
         effect = f"Some entities have unusual template values, which {move.target.title} may treat differently"
-    if unusual:
-        names = ", ".join(sorted(unusual))
+    if affected_policies:
+        names = ", ".join(sorted(affected_policies))
         move.report.left_behind[TEMPLATE_VALUES.name] = f"{effect}. These policies are affected: {names}."
 
 
 def rules_with_alias_metadata(move: Move, mount: MountEntry, record: Record) -> list[tuple[str, Rule]]:
     """Return the rules, with their policies, that use the metadata which Vault gives the aliases of a user or role."""
-    names = {
-        f"identity.entity.aliases.{mount.accessor}.custom_metadata.{key}" for key in record.get("alias_metadata") or ()
-    }
-    policies = move.policies.items() if names else ()
-    return [(name, rule) for name, rules in policies for rule in rules if names & {*_TEMPLATE.findall(rule.path)}]
+    metadata = record.get("alias_metadata")
+    if not metadata:
+        return []
+    templates = {f"identity.entity.aliases.{mount.accessor}.custom_metadata.{key}" for key in metadata}
+    matching_rules = []
+    for name, rules in move.policies.items():
+        for rule in rules:
+            if templates.intersection(_TEMPLATE.findall(rule.path)):
+                matching_rules.append((name, rule))
+    return matching_rules
 
 
 def alias_metadata_problem(move: Move, mount: MountEntry, record: Record) -> str:

@@ -48,7 +48,10 @@ def convert(move: Move) -> None:
         _move_out(move, salt)
     else:
         for token in _movable(move, list(_read_foreign(move))):
-            (_move_in if move.inward else _carry)(move, salt, token)
+            if move.inward:
+                _move_in(move, salt, token)
+            else:
+                _carry(move, salt, token)
         _convert_leases(move)
     for prefix in (ID_PREFIX, ACCESSOR_PREFIX, PARENT_PREFIX, move.mounts["cubbyhole/"].data):
         stores.drop_below(prefix)
@@ -59,25 +62,25 @@ def _parents_first(tokens: list[_Token]) -> list[tuple[_Token, _Token | None]]:
     children = defaultdict(list)
     for token in tokens:
         children[token.entry.parent].append(token)
-    found: list[tuple[_Token, _Token | None]] = [(token, None) for token in children.pop("", ())]
-    for parent, _ in found:
-        found += [(child, parent) for child in children.pop(parent.name, ())]
-    return found
+    ordered: list[tuple[_Token, _Token | None]] = [(token, None) for token in children.pop("", ())]
+    for parent, _ in ordered:
+        ordered += [(child, parent) for child in children.pop(parent.name, ())]
+    return ordered
 
 
 def _movable(move: Move, tokens: list[_Token]) -> list[_Token]:
     """Return the tokens of OpenBao or Vault that move, and report the others. A token moves only with its parent."""
     moving: dict[str, _Token] = {}
     for token, parent in _parents_first(tokens):
-        if parent is None or parent.name in moving:
-            token.problem = token.problem or _check_differences(move, token.entry)
-        if not token.problem and (parent is None or parent.name in moving):
+        if parent is not None and parent.name not in moving:
+            continue
+        token.problem = token.problem or _check_differences(move, token.entry)
+        if not token.problem:
             moving[token.name] = token
     for token in tokens:
         if token.name not in moving:
-            move.report.log_in_again.append(
-                ("token", token.entry.accessor, token.problem or "its parent does not move")
-            )
+            reason = token.problem or "its parent does not move"
+            move.report.log_in_again.append(("token", token.entry.accessor, reason))
     move.report.moves["tokens"] = len(moving)
     return list(moving.values())
 
@@ -86,10 +89,14 @@ def _read_foreign(move: Move) -> Iterator[_Token]:
     stores = move.stores
     for key in stores.unclaimed(ID_PREFIX):
         stored = stores.record(key)
-        place = foreign_tokens.lease_key(stored["path"], key.removeprefix(ID_PREFIX))
-        entry = foreign_tokens.decode(stored, stores.record(place) if place in stores.old else None)
+        lease_key = foreign_tokens.lease_key(stored["path"], key.removeprefix(ID_PREFIX))
+        has_lease = lease_key in stores.old
+        lease = stores.record(lease_key) if has_lease else None
+        entry = foreign_tokens.decode(stored, lease)
+        if entry.num_uses < 0 or entry.expired():
+            continue
         needs_lease = entry.policies != ["root"] or entry.ttl
-        if entry.num_uses >= 0 and not entry.expired() and (place in stores.old or not needs_lease):
+        if has_lease or not needs_lease:
             yield _Token(stored["id"], key, entry, _foreign_problem(move, stored, entry))
 
 
@@ -107,9 +114,13 @@ def _foreign_problem(move: Move, stored: Record, entry: TokenEntry) -> str:
         return "its entity has been deleted"
     if entity is not None and entity.id in move.lost_groups:
         return f"its entity leaves the external group {move.lost_groups[entity.id]}, which has no alias"
-    login = mount if mount is not None and mount.table == "auth" and mount.type != "token" else None
-    needs_mfa = move.identity.needs_mfa(login, entity)
-    return move.unknown_settings(stored, foreign_tokens.FIELDS) or (move.mfa_reason if needs_mfa else "")
+    login_mount = None
+    if mount is not None and mount.table == "auth" and mount.type != "token":
+        login_mount = mount
+    needs_mfa = move.identity.needs_mfa(login_mount, entity)
+    if problem := move.unknown_settings(stored, foreign_tokens.FIELDS):
+        return problem
+    return move.mfa_reason if needs_mfa else ""
 
 
 def _cubbyhole(move: Move, salt: bytes, token: str, entry: TokenEntry) -> str:
@@ -118,14 +129,21 @@ def _cubbyhole(move: Move, salt: bytes, token: str, entry: TokenEntry) -> str:
 
 
 def _move_in(move: Move, salt: bytes, token: _Token) -> None:
-    stores, mount, entry = move.stores, move.mount_of(token.entry.path), token.entry
+    stores = move.stores
+    mount = move.mount_of(token.entry.path)
+    entry = token.entry
     entity = move.identity.entity(entry.entity_id)
+    entity_id = entity.id if entity else ""
+    salted_parent = salted_id(salt, entry.parent) if entry.parent else ""
+    internal_meta = None
+    if mount is not None and mount.type != "token":
+        internal_meta = {"mount_accessor": mount.accessor}
     entry = replace(
         entry,
-        entity_id=entity.id if entity else "",
-        parent=entry.parent and salted_id(salt, entry.parent),
+        entity_id=entity_id,
+        parent=salted_parent,
         cubbyhole_id=_cubbyhole(move, salt, token.name, entry),
-        internal_meta={"mount_accessor": mount.accessor} if mount is not None and mount.type != "token" else None,
+        internal_meta=internal_meta,
     )
     for key, value in records.values(salted_id(salt, token.name), salted_id(salt, entry.accessor), entry).items():
         stores.put(key, value)
@@ -139,7 +157,9 @@ def _move_in(move: Move, salt: bytes, token: _Token) -> None:
 
 def _carry(move: Move, salt: bytes, token: _Token) -> None:
     """Move a token from OpenBao to Vault, which store it alike."""
-    stores, entry, name = move.stores, token.entry, token.key.removeprefix(ID_PREFIX)
+    stores = move.stores
+    entry = token.entry
+    name = token.key.removeprefix(ID_PREFIX)
     for key in (
         token.key,
         foreign_tokens.lease_key(entry.path, name),
@@ -148,12 +168,14 @@ def _carry(move: Move, salt: bytes, token: _Token) -> None:
     ):
         if key in stores.old:
             stores.carry(key)
-    stores.carry_below(f"{move.mounts['cubbyhole/'].data}{_cubbyhole(move, salt, token.name, entry)}/")
+    cubbyhole_id = _cubbyhole(move, salt, token.name, entry)
+    stores.carry_below(f"{move.mounts['cubbyhole/'].data}{cubbyhole_id}/")
 
 
 def _convert_leases(move: Move) -> None:
     """Move the leases of secrets if the target has leases, and report those that nothing will revoke."""
-    stores, lost = move.stores, Counter[str]()
+    stores = move.stores
+    lost = Counter[str]()
     for key in stores.unclaimed(LEASES):
         if not stores.record(key).get("auth"):
             mount = move.mount_of(key.removeprefix(LEASES))
@@ -178,25 +200,32 @@ def _read_own(move: Move) -> Iterator[_Token]:
     for key in move.stores.unclaimed(ID_PREFIX):
         entry = TokenEntry.from_bytes(move.stores.read(key))
         issuer = (entry.internal_meta or {}).get("mount_accessor")
-        if entry.num_uses >= 0 and not entry.expired() and (issuer is None or issuer in accessors):
+        if entry.num_uses < 0 or entry.expired():
+            continue
+        if issuer is None or issuer in accessors:
             problem = _check_differences(move, entry) or move.unknown_settings(entry.more, ())
             yield _Token(key.removeprefix(ID_PREFIX), key, entry, problem)
 
 
 def _check_differences(move: Move, entry: TokenEntry) -> str:
     """Report how the target treats a token differently. Return why it cannot move, or "" if it can."""
+    has_own_limit = entry.explicit_max_ttl or entry.period
     applies = {
         differences.TOKEN_NETWORKS: entry.bound_cidrs and not entry.ttl,
-        differences.TOKEN_RENEWAL: entry.role and entry.renewable and (entry.explicit_max_ttl or entry.period),
+        differences.TOKEN_RENEWAL: entry.role and entry.renewable and has_own_limit,
     }
     # A role may have thousands of tokens, and it is what the operator knows.
-    name = f"tokens of auth/token/roles/{entry.role}" if entry.role else f"the token with the accessor {entry.accessor}"
+    if entry.role:
+        name = f"tokens of auth/token/roles/{entry.role}"
+    else:
+        name = f"the token with the accessor {entry.accessor}"
     return differences.check(move, name, applies)
 
 
 def _move_out(move: Move, salt: bytes) -> None:
     """Move the presented tokens. Each becomes a child of its nearest ancestor that moves, or an orphan."""
-    stores, report = move.stores, move.report
+    stores = move.stores
+    report = move.report
     signing_key = stores.read(SIGNING_KEY) if SIGNING_KEY in stores.old else None
     ids = [token_id(token, signing_key) for token in move.presented]
     presented = {salted_id(salt, token): token for token in ids}
@@ -205,25 +234,29 @@ def _move_out(move: Move, salt: bytes) -> None:
     # move.
     inherited: dict[str, tuple[str, float | None]] = {"": ("", None)}
     for token, _ in _parents_first(list(_read_own(move))):
-        entry, (parent, deadline) = token.entry, inherited[token.entry.parent]
+        entry = token.entry
+        parent, deadline = inherited[token.entry.parent]
         expires = min(filter(None, (deadline, entry.expires)), default=None)
-        clear = presented.pop(token.name, "")
-        if token.problem or not clear:
-            reason = token.problem if clear else "it was not presented, and holdfast stores only its hash"
+        plain_token = presented.pop(token.name, "")
+        if token.problem or not plain_token:
+            reason = token.problem if plain_token else "it was not presented, and holdfast stores only its hash"
             report.log_in_again.append(("token", entry.accessor, reason))
             inherited[token.name] = parent, expires
             continue
-        inherited[token.name] = clear, None
+        inherited[token.name] = plain_token, None
         if deadline is not None:  # It must not outlive the ancestors that would have revoked it.
-            longest = min(filter(None, (entry.explicit_max_ttl, int(deadline - entry.creation_time) or 1)))
-            entry = replace(entry, expires=expires, explicit_max_ttl=longest, ttl=entry.ttl or longest)
+            max_ttl: float = int(deadline - entry.creation_time) or 1
+            if entry.explicit_max_ttl:
+                max_ttl = min(entry.explicit_max_ttl, max_ttl)
+            entry = replace(entry, expires=expires, explicit_max_ttl=max_ttl, ttl=entry.ttl or max_ttl)
             entry.renewable = entry.renewable and not entry.role
-        for key, value in foreign_tokens.encode(salt, clear, parent, entry).items():
+        for key, value in foreign_tokens.encode(salt, plain_token, parent, entry).items():
             stores.put(key, value)
-        data = move.mounts["cubbyhole/"].data
-        old, new = f"{data}{entry.cubbyhole_id}/", f"{data}{_cubbyhole(move, salt, clear, entry)}/"
-        for key in stores.unclaimed(old):
-            stores.put(new + key.removeprefix(old), stores.take(key))
+        cubbyholes = move.mounts["cubbyhole/"].data
+        old_folder = f"{cubbyholes}{entry.cubbyhole_id}/"
+        new_folder = f"{cubbyholes}{_cubbyhole(move, salt, plain_token, entry)}/"
+        for key in stores.unclaimed(old_folder):
+            stores.put(new_folder + key.removeprefix(old_folder), stores.take(key))
         report.kept_tokens.append(entry.accessor)
     report.moves["tokens"] = len(report.kept_tokens)
     if presented:

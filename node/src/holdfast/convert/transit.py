@@ -11,8 +11,15 @@ from holdfast.framework.records import Record
 
 _KEY = (
     *keys.SETTINGS.new(),
-    *("name", "type", "keys", "latest_version", "archive_version", "archive_min_version", "min_available_version"),
-    *("backup_info", "restore_info"),
+    "name",
+    "type",
+    "keys",
+    "latest_version",
+    "archive_version",
+    "archive_min_version",
+    "min_available_version",
+    "backup_info",
+    "restore_info",
 )
 _OF_OTHER_KEYS = ("kdf", "convergent_version", "HybridConfig")  # These matter only for keys that cannot move.
 _VERSION = (
@@ -48,5 +55,7 @@ def _checked(draft: Draft, record: Record, archive: Record) -> keys.Key:
     key = keys.Key(draft.known(record, _KEY, _OF_OTHER_KEYS), archive)
     for version in key.versions.values():
         draft.known(version.record, _VERSION, _OF_OTHER_KEYS)
-        _ = version.hmac_key, version.private if key.kind.signs else version.cipher
+        # These properties parse the key material, and raise an error if it is damaged.
+        _ = version.hmac_key
+        _ = version.private if key.kind.signs else version.cipher
     return key

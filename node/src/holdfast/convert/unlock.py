@@ -36,12 +36,12 @@ def seal_config(old: Spool) -> SealConfig:
     return config
 
 
-async def open_seal(old: Spool, config: SealConfig, given: Credentials, configured: Sequence[AutoSeal]) -> Seal:
+async def open_seal(old: Spool, config: SealConfig, credentials: Credentials, configured: Sequence[AutoSeal]) -> Seal:
     """Return the snapshot's seal, which the caller closes. Raises ConversionError, ConfigError and SealError."""
     if config.type == SHAMIR:
-        return await _combined(old, config.threshold, given)
-    if config.type in given.seal:
-        block = from_plain(given.seal[config.type], "standard input")
+        return await _combined(old, config.threshold, credentials)
+    if config.type in credentials.seal:
+        block = from_plain(credentials.seal[config.type], "standard input")
         configured = [AUTO[config.type](block, os.environ, [])]
     for settings in configured:
         if settings.kind == config.type:
@@ -52,14 +52,14 @@ async def open_seal(old: Spool, config: SealConfig, given: Credentials, configur
     )
 
 
-async def _combined(old: Spool, threshold: int, given: Credentials) -> Seal:
+async def _combined(old: Spool, threshold: int, credentials: Credentials) -> Seal:
     """Return the Shamir seal of the first combination of key shares that opens the root key."""
-    if len(given.shares) < threshold:
+    if len(credentials.shares) < threshold:
         raise ConversionError(
-            f"the snapshot needs {threshold} of its unseal keys, and {len(given.shares)} were given; pass them on "
-            "standard input, one per line, in hex or base64"
+            f"the snapshot needs {threshold} of its unseal keys, and {len(credentials.shares)} were given; "
+            "pass them on standard input, one per line, in hex or base64"
         )
-    for shares in islice(combinations(given.shares, threshold), _MAX_COMBINATIONS):
+    for shares in islice(combinations(credentials.shares, threshold), _MAX_COMBINATIONS):
         try:
             seal = seal_of_shares(shamir.combine_key(shares, threshold))
             await open_root_key(seal, old.get(UNSEAL_KEYS_KEY))
