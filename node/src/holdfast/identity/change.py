@@ -26,9 +26,13 @@ class Change:
 
     def replace(self, old: Principal | None, new: Principal | None) -> None:
         """Store, change or delete an entity or group, together with its indexes."""
-        before, after = (records.entries(self._salted, one) if one else {} for one in (old, new))
-        own = new and records.record_key(new.kind(), new.id)  # Its version must change even if its value does not.
-        self._together.update({key: value for key, value in after.items() if key == own or before.get(key) != value})
+        before = records.entries(self._salted, old) if old else {}
+        after = records.entries(self._salted, new) if new else {}
+        record_key = records.record_key(new.kind(), new.id) if new else None
+        for key, value in after.items():
+            # The record's version must change even if its value does not.
+            if key == record_key or before.get(key) != value:
+                self._together[key] = value
         for key in before.keys() - after.keys():
             self._together.setdefault(key, None)  # An alias may have moved to another owner in this change.
         self.replaced.append((old, new))
@@ -38,23 +42,28 @@ class Change:
 
         `stays` says that the entity belongs to the group before and after the change, once through a member group.
         """
-        writes = dict.fromkeys(records.membership_keys(group_id, kind, member_id), b"1" if member else None)
+        value = b"1" if member else None
+        writes = dict.fromkeys(records.membership_keys(group_id, kind, member_id), value)
         if kind == Group.kind():
             self._together |= writes
             self._nests_groups = True
+        elif member == stays:
+            self._earlier[member_id].update(writes)
         else:
-            (self._earlier if member == stays else self._later)[member_id].update(writes)
+            self._later[member_id].update(writes)
 
     def __bool__(self) -> bool:
         return bool(self._together or self._earlier or self._later)
 
     def _owners(self, kind: type[Principal]) -> set[str]:
-        return {one.id for pair in self.replaced for one in pair if isinstance(one, kind)}
+        return {principal.id for pair in self.replaced for principal in pair if isinstance(principal, kind)}
 
     def affects_others(self) -> bool:
         """Return whether the change can affect an entity whose record it does not write."""
+        if self._nests_groups or self._owners(Group):
+            return True
         members = self._earlier.keys() | self._later.keys()
-        return self._nests_groups or bool(self._owners(Group)) or not members <= self._owners(Entity)
+        return not members.issubset(self._owners(Entity))
 
     def transactions(self) -> Iterator[Writes]:
         """Yield the writes as one transaction, or as several if there are so many that they would stall every server.
@@ -64,12 +73,13 @@ class Change:
         record and member groups change, and join it afterwards. All memberships of one entity change at once.
         If the change is interrupted, the same request completes it.
         """
-        together, own = dict(self._together), self._owners(Entity)
+        together = dict(self._together)
+        written_entities = self._owners(Entity)
         earlier: list[Writes] = []
         later: list[Writes] = []
         for by_entity, parts in ((self._earlier, earlier), (self._later, later)):
             for entity_id, writes in by_entity.items():
-                if entity_id in own:
+                if entity_id in written_entities:
                     together |= writes
                 else:
                     parts.append(writes)

@@ -16,18 +16,22 @@ class Names:
 
     def fill(self, names: list[str]) -> None:
         """Adopt the sorted names that were read from storage."""
-        self._sorted, self.complete = names, True
+        self._sorted = names
+        self.complete = True
         while self._waiting:
             self.set(*self._waiting.popitem())
 
     def set(self, name: str, exists: bool) -> None:
         """Add a name, or remove it."""
-        if self.complete:
-            self._sorted[bisect_left(self._sorted, name) : bisect_right(self._sorted, name)] = [name] * exists
-        else:
+        if not self.complete:
             self._waiting[name] = exists
+            return
+        start = bisect_left(self._sorted, name)
+        end = bisect_right(self._sorted, name)
+        self._sorted[start:end] = [name] if exists else []
 
     def page(self, after: str, limit: int) -> list[str]:
         """Return the names that follow `after`, up to `limit`, or all of them if that is 0."""
         first = bisect_right(self._sorted, after)
-        return self._sorted[first : first + limit if limit else None]
+        end = first + limit if limit else None
+        return self._sorted[first:end]

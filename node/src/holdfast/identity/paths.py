@@ -13,7 +13,7 @@ from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRequest, 
 from holdfast.identity import writes
 from holdfast.identity.change import Change
 from holdfast.identity.records import Entity, Group, Principal
-from holdfast.identity.shown import AuthMount, Shown
+from holdfast.identity.responses import AuthMount, Formatter
 from holdfast.identity.store import IdentityStore
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Grants, Parameter
@@ -89,7 +89,7 @@ class IdentityPaths(BackendType):
         self._store = store
         self._auth_mount = auth_mount
         self._check_format = check_format
-        self._shown = Shown(store, auth_mount)
+        self._formatter = Formatter(store, auth_mount)
 
     async def handle(self, request: MountRequest) -> Response | None:
         """Dispatch a request. A write may end without a commit, so it first waits for the current state."""
@@ -116,55 +116,77 @@ class IdentityPaths(BackendType):
         return await self._store.get(_kind(request), request.params["id"])
 
     async def _read(self, request: MountRequest) -> Response | None:
-        found = await self._addressed(request)
-        return None if found is None else Response(await self._shown.principal(found))
+        principal = await self._addressed(request)
+        return None if principal is None else Response(await self._formatter.principal(principal))
 
     async def _delete(self, request: MountRequest) -> None:
-        if found := await self._addressed(request):
-            await self._store.delete(type(found), found.id)
+        if principal := await self._addressed(request):
+            await self._store.delete(type(principal), principal.id)
 
     async def _write(self, request: MountRequest) -> Response | None:
         self._check_format()
-        kind, store, data = _kind(request), self._store, request.data
+        kind = _kind(request)
+        store = self._store
+        data = request.data
         # The path decides, because policies are about paths. Its name keeps the case in which it was sent.
-        given_id = request.params.get("id") or ("" if request.params else fields.string(data, "id"))
-        name = request.path.split("/", 2)[2] if "name" in request.params else fields.string(data, "name")
+        if request.params:
+            principal_id = request.params.get("id", "")
+        else:
+            principal_id = fields.string(data, "id")
+        if "name" in request.params:
+            name = request.path.split("/", 2)[2]
+        else:
+            name = fields.string(data, "name")
 
         async def plan(change: Change) -> Response | None:
-            old = await store.get(kind, given_id) if given_id else await store.named(kind, name) if name else None
-            if given_id and old is None:
-                raise ApiError(400, "entity not found from id" if kind is Entity else "invalid group ID")
+            old = None
+            if principal_id:
+                old = await store.get(kind, principal_id)
+                if old is None:
+                    raise ApiError(400, "entity not found from id" if kind is Entity else "invalid group ID")
+            elif name:
+                old = await store.named(kind, name)
             write: Callable[..., Any] = writes.entity if kind is Entity else writes.group
             new = await write(store, change, old, name, data)
-            about = {"id": new.id, "name": new.name, **({"aliases": None} if kind is Entity else {})}
-            return None if old else Response(about)
+            if old:
+                return None
+            body = {"id": new.id, "name": new.name}
+            if kind is Entity:
+                body["aliases"] = None
+            return Response(body)
 
         return await store.change(plan)
 
     async def _list_ids(self, request: MountRequest) -> Response:
-        (after, limit), found = page_bounds(request.data), {}
+        after, limit = page_bounds(request.data)
+        summaries = {}
         async for principal in self._store.all(_kind(request), after):
-            found[principal.id] = await self._shown.summary(principal)
-            if len(found) == limit:
+            summaries[principal.id] = await self._formatter.summary(principal)
+            if len(summaries) == limit:
                 break
-        return _with_details(found)
+        return _with_details(summaries)
 
     async def _list_names(self, request: MountRequest) -> Response:
-        return listing((await self._store.names(_kind(request))).page(*page_bounds(request.data)))
+        names = await self._store.names(_kind(request))
+        after, limit = page_bounds(request.data)
+        return listing(names.page(after, limit))
 
     async def _list_aliases(self, request: MountRequest) -> Response:
-        (after, limit), found = page_bounds(request.data), {}
+        after, limit = page_bounds(request.data)
+        summaries = {}
         async for alias, owner in self._store.aliases(_kind(request), after):
-            found[alias.id] = self._shown.alias_summary(alias, owner)
-            if len(found) == limit:
+            summaries[alias.id] = self._formatter.alias_summary(alias, owner)
+            if len(summaries) == limit:
                 break
-        return _with_details(found)
+        return _with_details(summaries)
 
     async def _read_alias(self, request: MountRequest) -> Response | None:
         owner = await self._store.with_alias(_kind(request), request.params["id"])
-        for alias in owner.aliases if owner else ():
-            if owner and alias.id == request.params["id"]:
-                return Response({**self._shown.alias(alias, owner), "namespace_id": "root"})
+        if owner is None:
+            return None
+        for alias in owner.aliases:
+            if alias.id == request.params["id"]:
+                return Response({**self._formatter.alias(alias, owner), "namespace_id": "root"})
         return None
 
     async def _write_alias(self, request: MountRequest) -> Response | None:
@@ -174,8 +196,11 @@ class IdentityPaths(BackendType):
             raise ApiError(400, f'invalid mount accessor "{accessor}"; sys/auth lists the accessors')
         alias_id = request.params.get("id") or fields.string(request.data, "id")
         store = self._store
-        done = await store.change(lambda change: writes.alias(store, change, _kind(request), alias_id, request.data))
-        return done and Response({"id": done[0].id, "canonical_id": done[1].id})
+        written = await store.change(lambda change: writes.alias(store, change, _kind(request), alias_id, request.data))
+        if written is None:
+            return None
+        alias, owner = written
+        return Response({"id": alias.id, "canonical_id": owner.id})
 
     async def _delete_alias(self, request: MountRequest) -> None:
         async def plan(change: Change) -> None:
@@ -185,19 +210,29 @@ class IdentityPaths(BackendType):
         await self._store.change(plan)
 
     async def _lookup(self, request: MountRequest) -> Response | None:
-        given_id, name, alias_id, alias_name, accessor = (fields.string(request.data, one.name) for one in _LOOKUP)
-        asked = sum(map(bool, (given_id, name, alias_id, alias_name or accessor)))
-        if asked != 1:
-            conflict = "query parameter conflict; please supply distinct set of query parameters"
-            raise ApiError(400, conflict if asked else "query parameter not supplied")
+        principal_id = fields.string(request.data, "id")
+        name = fields.string(request.data, "name")
+        alias_id = fields.string(request.data, "alias_id")
+        alias_name = fields.string(request.data, "alias_name")
+        accessor = fields.string(request.data, "alias_mount_accessor")
+        criteria = [value for value in (principal_id, name, alias_id, alias_name or accessor) if value]
+        if not criteria:
+            raise ApiError(400, "query parameter not supplied")
+        if len(criteria) > 1:
+            raise ApiError(400, "query parameter conflict; please supply distinct set of query parameters")
         if bool(alias_name) != bool(accessor):
             raise ApiError(400, "both 'alias_name' and 'alias_mount_accessor' needs to be set")
-        kind, store = _kind(request), self._store
-        if given_id or name:
-            found = await (store.get(kind, given_id) if given_id else store.named(kind, name))
+        kind = _kind(request)
+        store = self._store
+        if principal_id:
+            principal = await store.get(kind, principal_id)
+        elif name:
+            principal = await store.named(kind, name)
+        elif alias_id:
+            principal = await store.with_alias(kind, alias_id)
         else:
-            found = await (store.with_alias(kind, alias_id) if alias_id else store.known_as(kind, accessor, alias_name))
-        return None if found is None else Response(await self._shown.principal(found))
+            principal = await store.known_as(kind, accessor, alias_name)
+        return None if principal is None else Response(await self._formatter.principal(principal))
 
 
 def _with_details(details: dict[str, Any]) -> Response:
@@ -206,22 +241,26 @@ def _with_details(details: dict[str, Any]) -> Response:
     return Response({"keys": list(details), "key_info": details})
 
 
-def _routes(kind: str, own: tuple[Parameter, ...], alias: tuple[Parameter, ...]) -> Iterator[MountRoute]:
+def _routes(kind: str, parameters: tuple[Parameter, ...], alias: tuple[Parameter, ...]) -> Iterator[MountRoute]:
     paths = IdentityPaths
-    one = {READ: paths._read, UPDATE: paths._write, DELETE: paths._delete}
-    one_alias = {READ: paths._read_alias, UPDATE: paths._write_alias, DELETE: paths._delete_alias}
+    handlers = {READ: paths._read, UPDATE: paths._write, DELETE: paths._delete}
+    alias_handlers = {READ: paths._read_alias, UPDATE: paths._write_alias, DELETE: paths._delete_alias}
     writing = partial(MountRoute, grants=Grants.POSSIBLY, defines_access=True, read_only=_READ_ONLY)
-    yield writing(kind, {UPDATE: paths._write}, f"Create or change one {kind}.", parameters=own)
+    yield writing(kind, {UPDATE: paths._write}, f"Create or change one {kind}.", parameters=parameters)
     yield MountRoute(f"{kind}/id", {LIST: paths._list_ids}, "List the IDs.", parameters=PAGE)
-    yield writing(f"{kind}/id/:id", one, f"Read, change or delete one {kind}.", parameters=own)
+    yield writing(f"{kind}/id/:id", handlers, f"Read, change or delete one {kind}.", parameters=parameters)
     # Only the leader keeps its names in memory up to date.
     yield MountRoute(f"{kind}/name", {LIST: paths._list_names}, "List the names.", parameters=PAGE, leader_lists=True)
     yield writing(
-        f"{kind}/name/*name", one, f"Read, write or delete one {kind}.", parameters=own, caseless=frozenset({"name"})
+        f"{kind}/name/*name",
+        handlers,
+        f"Read, write or delete one {kind}.",
+        parameters=parameters,
+        caseless=frozenset({"name"}),
     )
     yield writing(f"{kind}-alias", {UPDATE: paths._write_alias}, "Create or change an alias.", parameters=alias)
     yield MountRoute(f"{kind}-alias/id", {LIST: paths._list_aliases}, "List the aliases.", parameters=PAGE)
-    yield writing(f"{kind}-alias/id/:id", one_alias, "Read, change or delete an alias.", parameters=alias)
+    yield writing(f"{kind}-alias/id/:id", alias_handlers, "Read, change or delete an alias.", parameters=alias)
     yield MountRoute(f"lookup/{kind}", {UPDATE: paths._lookup}, f"Find one {kind}.", parameters=_LOOKUP)
 
 

@@ -35,8 +35,14 @@ class Profile:
 
     def values(self, templates: Collection[str]) -> dict[str, str]:
         """Return the values of these identity templates, such as "identity.entity.name". Empty ones are left out."""
-        found = self._values(self.groups if any(name.startswith("identity.groups.") for name in templates) else ())
-        return {name: value for place, value in found if value and (name := f"identity.{place}") in templates}
+        needs_groups = any(name.startswith("identity.groups.") for name in templates)
+        groups = self.groups if needs_groups else ()
+        values = {}
+        for place, value in self._values(groups):
+            template = f"identity.{place}"
+            if value and template in templates:
+                values[template] = value
+        return values
 
     def _values(self, groups: Sequence[Group]) -> Iterator[tuple[str, str]]:
         entity = self.entity
@@ -52,4 +58,6 @@ class Profile:
 def _fields(place: str, identifier: str, name: str, **maps: dict[str, str]) -> Iterator[tuple[str, str]]:
     yield f"{place}.id", identifier
     yield f"{place}.name", name
-    yield from ((f"{place}.{label}.{key}", value) for label, found in maps.items() for key, value in found.items())
+    for label, metadata in maps.items():
+        for key, value in metadata.items():
+            yield f"{place}.{label}.{key}", value

@@ -18,7 +18,8 @@ from holdfast.logical.response import ApiError
 
 PREFIX = "identity/"  # All other keys of this module are relative to it.
 REVISION = "revision"  # Written with every change. Its value stays the same if only entities' own records change.
-INTERNAL, EXTERNAL = "internal", "external"
+INTERNAL = "internal"
+EXTERNAL = "external"
 RESERVED_POLICIES = ("root", "response-wrapping")
 
 Salted = Callable[[str], str]
@@ -68,7 +69,10 @@ class Principal(msgspec.Struct, kw_only=True):
 
     def alias_at(self, accessor: str) -> Alias | None:
         """Return the alias in the auth method with this accessor, or None."""
-        return next((alias for alias in self.aliases if alias.mount_accessor == accessor), None)
+        for alias in self.aliases:
+            if alias.mount_accessor == accessor:
+                return alias
+        return None
 
 
 class Entity(Principal, kw_only=True):
@@ -102,7 +106,8 @@ def alias_key(kind: str, alias_id: str) -> str:
 
 def login_key(salted: Salted, kind: str, accessor: str, name: str) -> str:
     """Return the key of the index entry that has the ID for an alias name in one auth method."""
-    return f"{kind}-login/{salted(f'identity:{accessor}:{name.lower()}')}"
+    digest = salted(f"identity:{accessor}:{name.lower()}")
+    return f"{kind}-login/{digest}"
 
 
 def members_key(group_id: str, kind: str) -> str:
@@ -125,15 +130,16 @@ def entries(salted: Salted, principal: Principal) -> dict[str, bytes]:
     kind = principal.kind()
     indexes = [name_key(salted, kind, principal.name)]
     for alias in principal.aliases:
-        indexes += alias_key(kind, alias.id), login_key(salted, kind, alias.mount_accessor, alias.name)
+        indexes.append(alias_key(kind, alias.id))
+        indexes.append(login_key(salted, kind, alias.mount_accessor, alias.name))
     record = {record_key(kind, principal.id): msgspec.json.encode(principal)}
     return record | dict.fromkeys(indexes, principal.id.encode())
 
 
 def policy_names(names: Iterable[str]) -> list[str]:
     """Return the policies for an entity or group, normalised. Raises ApiError 400 for one that it must never have."""
-    found = sorted({name.strip().lower() for name in names if name.strip()})
+    policies = sorted({name.strip().lower() for name in names if name.strip()})
     for name in RESERVED_POLICIES:
-        if name in found:
+        if name in policies:
             raise ApiError(400, f"policies cannot contain {name}")
-    return found
+    return policies

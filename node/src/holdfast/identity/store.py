@@ -56,11 +56,15 @@ class IdentityStore:
     def _forget_profiles(self) -> None:
         free_in_slices(self._profiles)
         free_in_slices(self._groups)
-        self._profiles, self._groups, self._references = {}, {}, 0
+        self._profiles = {}
+        self._groups = {}
+        self._references = 0
 
     async def get(self, kind: type[P], principal_id: str) -> P | None:
         """Return the entity or group with this ID, or None."""
-        item = await self.view.get(records.record_key(kind.kind(), principal_id)) if principal_id else None
+        if not principal_id:
+            return None
+        item = await self.view.get(records.record_key(kind.kind(), principal_id))
         return None if item is None else msgspec.json.decode(item.value, type=kind)
 
     async def _indexed(self, kind: type[P], key: str) -> P | None:
@@ -73,9 +77,10 @@ class IdentityStore:
 
     async def new(self, kind: type[P]) -> P:
         """Return an entity or group that is not stored yet, with a generated name that no other has."""
-        while await self.named(kind, (made := kind()).name):
-            pass
-        return made
+        principal = kind()
+        while await self.named(kind, principal.name):
+            principal = kind()
+        return principal
 
     async def with_alias(self, kind: type[P], alias_id: str) -> P | None:
         """Return the entity or group that has the alias with this ID, or None."""
@@ -88,23 +93,27 @@ class IdentityStore:
     async def all(self, kind: type[P], after: str = "") -> AsyncIterator[P]:
         """Yield all entities or all groups in the order of their IDs, beginning after the ID `after`."""
         prefix = records.record_key(kind.kind())
+        start = prefix + after if after else ""
         with TimeSlicer() as rest:
-            async for page in self.view.scan(prefix, prefix + after if after else ""):
+            async for page in self.view.scan(prefix, start):
                 for key in page:
                     await rest()
-                    if found := await self.get(kind, key.removeprefix(prefix)):
-                        yield found
+                    if principal := await self.get(kind, key.removeprefix(prefix)):
+                        yield principal
 
     async def aliases(self, kind: type[P], after: str = "") -> AsyncIterator[tuple[Alias, P]]:
         """Yield the aliases of all entities or all groups with their owners, like `all`."""
         prefix = records.alias_key(kind.kind(), "")
+        start = prefix + after if after else ""
         with TimeSlicer() as rest:
-            async for page in self.view.scan(prefix, prefix + after if after else ""):
+            async for page in self.view.scan(prefix, start):
                 for key in page:
                     await rest()
                     owner = await self._indexed(kind, key)
-                    for alias in owner.aliases if owner else ():
-                        if owner and prefix + alias.id == key:
+                    if owner is None:
+                        continue
+                    for alias in owner.aliases:
+                        if prefix + alias.id == key:
                             yield alias, owner
 
     async def names(self, kind: type[Principal]) -> Names:
@@ -114,11 +123,13 @@ class IdentityStore:
         """
         async with self._reading_names:
             async with self._lock:
-                if (version := await self.view.version(REVISION)) != self._names_version:
-                    self._names, self._names_version = {}, version
+                version = await self.view.version(REVISION)
+                if version != self._names_version:
+                    self._names = {}
+                    self._names_version = version
                 names = self._names.setdefault(kind.kind(), Names())
             if not names.complete:
-                names.fill(await sorted_in_slices([one.name async for one in self.all(kind)]))
+                names.fill(await sorted_in_slices([principal.name async for principal in self.all(kind)]))
             return names
 
     async def members(self, group_id: str, kind: type[Principal]) -> list[str]:
@@ -127,15 +138,17 @@ class IdentityStore:
 
     async def entities_in(self, group_ids: Collection[str]) -> set[str]:
         """Return the IDs of the entities that belong to these groups, directly or through member groups."""
-        found, waiting, seen = set[str](), list(group_ids), set(group_ids)
+        entity_ids = set[str]()
+        waiting = list(group_ids)
+        visited_groups = set(group_ids)
         with TimeSlicer() as rest:
             for group_id in waiting:
                 await rest()
-                found.update(await self.members(group_id, Entity))
-                new = set(await self.members(group_id, Group)) - seen
-                seen |= new
-                waiting += new
-        return found
+                entity_ids.update(await self.members(group_id, Entity))
+                new_groups = set(await self.members(group_id, Group)) - visited_groups
+                visited_groups |= new_groups
+                waiting += new_groups
+        return entity_ids
 
     async def direct_groups(self, member_id: str) -> list[Group]:
         """Return the groups that have an entity or group as a direct member. Do not change them."""
@@ -143,22 +156,25 @@ class IdentityStore:
             return await self._parents(member_id, rest)
 
     async def _parents(self, member_id: str, rest: Callable[[], Awaitable[None]]) -> list[Group]:
-        found, after = [], ""
+        groups = []
+        after = ""
         while True:  # A longer list would pause by itself.
             page = await self.view.list(records.groups_key(member_id), after, _LIST_PAGE)
             for group_id in page:
                 await rest()
                 if group := await self._shared_group(group_id):
-                    found.append(group)
+                    groups.append(group)
             if len(page) < _LIST_PAGE:
-                return found
+                return groups
             after = page[-1]
 
     async def _shared_group(self, group_id: str) -> Group | None:
-        key, known = records.record_key(Group.kind(), group_id), self._groups.get(group_id)
-        if known is not None and known[0] == await self.view.version(key):
-            return known[1]
-        if (item := await self.view.get(key)) is None:
+        key = records.record_key(Group.kind(), group_id)
+        cached = self._groups.get(group_id)
+        if cached is not None and cached[0] == await self.view.version(key):
+            return cached[1]
+        item = await self.view.get(key)
+        if item is None:
             return None
         group = msgspec.json.decode(item.value, type=Group)
         self._groups[group_id] = item.version, group
@@ -169,16 +185,17 @@ class IdentityStore:
 
         Without `pausing`, nothing else runs in between if the storage is steady.
         """
-        found: dict[str, Group] = {}
+        groups: dict[str, Group] = {}
         waiting = [member_id]
         with TimeSlicer() as slicer:
             rest = slicer if pausing else _no_pause
-            for known in waiting:
+            for child_id in waiting:
                 await rest()
-                new = {group.id: group for group in await self._parents(known, rest) if group.id not in found}
-                found |= new
-                waiting += new
-        return list(found.values())
+                parents = await self._parents(child_id, rest)
+                new_groups = {group.id: group for group in parents if group.id not in groups}
+                groups |= new_groups
+                waiting += new_groups
+        return list(groups.values())
 
     async def external_groups(self, entity_id: str, accessor: str) -> set[str]:
         """Return the IDs of the groups that an entity has from its logins at one auth method."""
@@ -186,21 +203,22 @@ class IdentityStore:
 
     async def profile(self, entity_id: str) -> Profile | None:
         """Return an entity and its groups as they are now, or None if it does not exist."""
-        known = self._profiles.get(entity_id)
-        if known is not None and known[0] == await self.view.version(REVISION):
-            return known[2]
+        cached = self._profiles.get(entity_id)
+        if cached is not None and cached[0] == await self.view.version(REVISION):
+            return cached[2]
         # A stream of changes must not starve a request. The lock cannot stop those that a standby receives, so a second
         # attempt also reads without a pause. Storage that always pauses has no standby that reads.
         for attempt in range(_ATTEMPTS):
             async with self._lock if attempt else nullcontext():
                 revision, stamp = await self._stamp(entity_id)
-                if known is not None and known[1] == stamp:
-                    return self._keep(revision, stamp, known[2])
+                if cached is not None and cached[1] == stamp:
+                    return self._keep(revision, stamp, cached[2])
                 entity = await self.get(Entity, entity_id)
                 if entity is None:
                     return None
                 profile = Profile(entity, await self.all_groups(entity_id, pausing=not attempt))
-                if (await self._stamp(entity_id))[1] == stamp:  # Otherwise it may mix two states.
+                _, stamp_after = await self._stamp(entity_id)
+                if stamp_after == stamp:  # Otherwise it may mix two states.
                     return self._keep(revision, stamp, profile)
         raise ApiError(503, "entities and groups kept changing while they were being read; try again")
 
@@ -210,9 +228,11 @@ class IdentityStore:
         return version, (value, await self.view.version(records.record_key(Entity.kind(), entity_id)))
 
     def _keep(self, revision: Version, stamp: _Stamp, profile: Profile) -> Profile:
-        known = self._profiles.get(profile.entity.id)
-        self._references += profile.references - (known[2].references if known else 0)
-        if known is None and (len(self._profiles) >= _CACHE_SIZE or self._references > _CACHE_REFERENCES):
+        cached = self._profiles.get(profile.entity.id)
+        self._references += profile.references
+        if cached is not None:
+            self._references -= cached[2].references
+        elif len(self._profiles) >= _CACHE_SIZE or self._references > _CACHE_REFERENCES:
             self._forget_profiles()
             self._references = profile.references
         self._profiles[profile.entity.id] = revision, stamp, profile
@@ -230,16 +250,19 @@ class IdentityStore:
         """
 
         async def attempt() -> T:
-            (value, first), change = await self.view.get(REVISION) or (b"", ABSENT), Change(self._salted)
-            result, version = await plan(change), first
+            revision, initial_version = await self.view.get(REVISION) or (b"", ABSENT)
+            change = Change(self._salted)
+            result = await plan(change)
+            version = initial_version
             affects_others = change.affects_others()
             for writes in change.transactions():
-                if affects_others or not value:  # Otherwise the other cached profiles stay valid.
-                    value = secrets.token_hex(8).encode()
+                if affects_others or not revision:  # Otherwise the other cached profiles stay valid.
+                    revision = secrets.token_hex(8).encode()
                 puts = {key: written for key, written in writes.items() if written is not None}
-                await self.view.transaction({REVISION: version}, {**puts, REVISION: value}, writes.keys() - puts.keys())
+                deletes = writes.keys() - puts.keys()
+                await self.view.transaction({REVISION: version}, {**puts, REVISION: revision}, deletes)
                 version = await self.view.version(REVISION)
-            if first == self._names_version:
+            if initial_version == self._names_version:
                 self._rename(change)
                 self._names_version = version
             return result
@@ -249,9 +272,9 @@ class IdentityStore:
 
     def _rename(self, change: Change) -> None:
         for old, new in change.replaced:
-            for one, exists in ((old, False), (new, True)):
-                if one is not None and one.kind() in self._names:
-                    self._names[one.kind()].set(one.name, exists)
+            for principal, exists in ((old, False), (new, True)):
+                if principal is not None and principal.kind() in self._names:
+                    self._names[principal.kind()].set(principal.name, exists)
 
     async def remove_members(self, change: Change, group_id: str, kind: type[Principal]) -> None:
         """Take all entities, or all member groups, out of a group."""
@@ -264,8 +287,8 @@ class IdentityStore:
         """Delete an entity or group with its aliases and memberships, if it exists."""
 
         async def plan(change: Change) -> None:
-            if found := await self.get(kind, principal_id):
-                change.replace(found, None)
+            if principal := await self.get(kind, principal_id):
+                change.replace(principal, None)
                 for group_id in await self.view.list(records.groups_key(principal_id)):
                     change.set_member(group_id, kind.kind(), principal_id, member=False)
                 for member_kind in (Entity, Group):
@@ -297,17 +320,17 @@ class IdentityStore:
             if old is not None and old.disabled:
                 raise denied()
             entity = _with_login(old or await self.new(Entity), accessor, name, metadata)
-            has = await self.external_groups(entity.id, accessor) if old else set()
-            wanted = set()
+            current_groups = await self.external_groups(entity.id, accessor) if old else set()
+            wanted_groups = set()
             with TimeSlicer() as rest:
                 for alias_name in groups:
                     await rest()
                     if group := await self.known_as(Group, accessor, alias_name):
-                        wanted.add(group.id)
-            if entity is not old or has != wanted:
+                        wanted_groups.add(group.id)
+            if entity is not old or current_groups != wanted_groups:
                 change.replace(old, entity)
-            for group_id in has ^ wanted:
-                change.set_member(group_id, Entity.kind(), entity.id, member=group_id in wanted)
+            for group_id in current_groups ^ wanted_groups:
+                change.set_member(group_id, Entity.kind(), entity.id, member=group_id in wanted_groups)
             return entity.id
 
         trial = Change(self._salted)  # Most logins change nothing, and need not wait for each other.
@@ -317,10 +340,14 @@ class IdentityStore:
 
 def _with_login(entity: Entity, accessor: str, name: str, metadata: Mapping[str, str] | None) -> Entity:
     """Return the entity with this alias and metadata, which is the same object if it has them already."""
-    own = [one for one in entity.aliases if (one.mount_accessor, one.name.lower()) == (accessor, name.lower())]
-    if own and metadata in (None, own[0].metadata):
+    login = accessor, name.lower()
+    matching = [alias for alias in entity.aliases if (alias.mount_accessor, alias.name.lower()) == login]
+    if matching and metadata in (None, matching[0].metadata):
         return entity
-    alias = own[0] if own else Alias(name=name, mount_accessor=accessor)
-    alias = msgspec.structs.replace(alias, metadata=dict(metadata or {}), last_update_time=records.now())
-    aliases = [alias if one in own else one for one in entity.aliases] if own else [*entity.aliases, alias]
+    current = matching[0] if matching else Alias(name=name, mount_accessor=accessor)
+    updated = msgspec.structs.replace(current, metadata=dict(metadata or {}), last_update_time=records.now())
+    if matching:
+        aliases = [updated if alias in matching else alias for alias in entity.aliases]
+    else:
+        aliases = [*entity.aliases, updated]
     return msgspec.structs.replace(entity, aliases=aliases)

@@ -18,19 +18,24 @@ from holdfast.logical.response import ApiError
 
 P = TypeVar("P", bound=Principal)
 Data = Mapping[str, Any]
-_MAX_PAIRS, _MAX_KEY_CHARS, _MAX_VALUE_CHARS = 64, 128, 512
+_MAX_PAIRS = 64
+_MAX_KEY_CHARS = 128
+_MAX_VALUE_CHARS = 512
 
 
 def _metadata(data: Data, name: str, current: dict[str, str]) -> dict[str, str]:
-    found = (fields.pairs(data, name) or {}) if name in data else current
-    too_long = any(not 0 < len(key) <= _MAX_KEY_CHARS or len(value) > _MAX_VALUE_CHARS for key, value in found.items())
-    if name in data and (too_long or len(found) > _MAX_PAIRS):
+    if name not in data:
+        return current
+    metadata = fields.pairs(data, name) or {}
+    keys_fit = all(0 < len(key) <= _MAX_KEY_CHARS for key in metadata)
+    values_fit = all(len(value) <= _MAX_VALUE_CHARS for value in metadata.values())
+    if not keys_fit or not values_fit or len(metadata) > _MAX_PAIRS:
         raise ApiError(
             400,
             f"invalid {name}: it may have {_MAX_PAIRS} pairs, with keys of 1 to {_MAX_KEY_CHARS} characters and values "
             f"of up to {_MAX_VALUE_CHARS}",
         )
-    return found
+    return metadata
 
 
 async def _changed(store: IdentityStore, current: P, name: str, data: Data) -> P:
@@ -39,11 +44,13 @@ async def _changed(store: IdentityStore, current: P, name: str, data: Data) -> P
     if holder is not None and holder.id != current.id:
         raise ApiError(400, f"{current.kind()} name is already in use")
     policies = fields.strings(data, "policies")
+    if policies is None:
+        policies = current.policies
     return replace(
         current,
         name=name or current.name,
         metadata=_metadata(data, "metadata", current.metadata),
-        policies=records.policy_names(current.policies if policies is None else policies),
+        policies=records.policy_names(policies),
         last_update_time=records.now(),
     )
 
@@ -59,53 +66,62 @@ async def entity(store: IdentityStore, change: Change, old: Entity | None, name:
 async def group(store: IdentityStore, change: Change, old: Group | None, name: str, data: Data) -> Group:
     """Create or change a group and its members, and return it. Raises ApiError 400."""
     new = await _changed(store, old or await store.new(Group), name, data)
-    new.type, new.modify_index = fields.string(data, "type") or new.type, new.modify_index + 1
+    new.type = fields.string(data, "type") or new.type
+    new.modify_index += 1
     if new.type not in (INTERNAL, EXTERNAL):
         raise ApiError(400, f'invalid group type "{new.type}"; it must be internal or external')
     if old is not None and old.type != new.type:
         raise ApiError(400, "group type cannot be changed")
-    entities, groups = fields.strings(data, "member_entity_ids"), fields.strings(data, "member_group_ids")
+    entities = fields.strings(data, "member_entity_ids")
+    groups = fields.strings(data, "member_group_ids")
     if new.type == INTERNAL:
         await _set_members(store, change, new, entities, groups)
-    elif entities or groups or (entities is not None and await store.members(new.id, Entity)):
-        raise ApiError(
-            400,
-            f"member {'groups' if groups and not entities else 'entities'} can't be set manually for external groups",
-        )
+    elif groups and not entities:
+        raise ApiError(400, "member groups can't be set manually for external groups")
+    elif entities or (entities is not None and await store.members(new.id, Entity)):
+        raise ApiError(400, "member entities can't be set manually for external groups")
     change.replace(old, new)
     return new
 
 
 async def _set_members(
-    store: IdentityStore, change: Change, to: Group, entities: list[str] | None, groups: list[str] | None
+    store: IdentityStore, change: Change, parent: Group, entities: list[str] | None, groups: list[str] | None
 ) -> None:
     """Replace the member entities and the member groups of a group. None leaves a list as it is."""
-    joining, leaving = await _difference(store, to, Entity, entities)
-    new_groups, old_groups = await _difference(store, to, Group, groups)
-    lineage = {to.id, *(ancestor.id for ancestor in await store.all_groups(to.id))} if new_groups else set()
-    if cyclic := new_groups & lineage:
-        raise ApiError(400, f'cyclic relationship detected for member group ID "{min(cyclic)}"')
-    staying = joining & await store.entities_in(old_groups) if joining else set()
-    staying |= leaving & await store.entities_in(new_groups) if leaving else set()
+    joining, leaving = await _difference(store, parent, Entity, entities)
+    new_groups, old_groups = await _difference(store, parent, Group, groups)
+    if new_groups:
+        lineage = {ancestor.id for ancestor in await store.all_groups(parent.id)}
+        lineage.add(parent.id)
+        if cyclic := new_groups & lineage:
+            raise ApiError(400, f'cyclic relationship detected for member group ID "{min(cyclic)}"')
+    staying: set[str] = set()
+    if joining:
+        staying |= joining & await store.entities_in(old_groups)
+    if leaving:
+        staying |= leaving & await store.entities_in(new_groups)
     with TimeSlicer() as rest:
         for kind, added, removed in ((Entity, joining, leaving), (Group, new_groups, old_groups)):
             for member_id in added | removed:
                 await rest()
-                change.set_member(to.id, kind.kind(), member_id, member=member_id in added, stays=member_id in staying)
+                is_member = member_id in added
+                change.set_member(parent.id, kind.kind(), member_id, member=is_member, stays=member_id in staying)
 
 
 async def _difference(
-    store: IdentityStore, of: Group, kind: type[Principal], ids: list[str] | None
+    store: IdentityStore, parent: Group, kind: type[Principal], ids: list[str] | None
 ) -> tuple[set[str], set[str]]:
     """Return the members that a group gains and loses with these IDs. Raises ApiError 400 for an unknown ID."""
     if ids is None:
         return set(), set()
-    wanted, present = set(filter(None, ids)), set(await store.members(of.id, kind))
+    wanted = set(filter(None, ids))
+    present = set(await store.members(parent.id, kind))
     with TimeSlicer() as rest:
         for member_id in wanted - present:
             await rest()
             if await store.get(kind, member_id) is None:
-                raise ApiError(400, f'invalid {"entity" if kind is Entity else "member group"} ID "{member_id}"')
+                label = "entity" if kind is Entity else "member group"
+                raise ApiError(400, f'invalid {label} ID "{member_id}"')
     return wanted - present, present - wanted
 
 
@@ -116,54 +132,64 @@ async def alias(
 
     Without an owner, a new entity or external group is created. Raises ApiError 400.
     """
-    name, accessor = fields.string(data, "name"), fields.string(data, "mount_accessor")
+    name = fields.string(data, "name")
+    accessor = fields.string(data, "mount_accessor")
     owner_id = fields.string(data, "canonical_id") or fields.string(data, "entity_id")
-    before = await store.with_alias(kind, alias_id) if alias_id else None
-    if alias_id and before is None:
-        raise ApiError(400, f"invalid {'group ' if kind is Group else ''}alias ID")
-    if not alias_id and not (name and accessor):
+    label = "group alias" if kind is Group else "alias"
+    previous_owner = None
+    if alias_id:
+        previous_owner = await store.with_alias(kind, alias_id)
+        if previous_owner is None:
+            raise ApiError(400, f"invalid {label} ID")
+    elif not name or not accessor:
         raise ApiError(400, "'id' or 'mount_accessor' and 'name' must be provided")
-    if not alias_id and kind is Entity:  # Writing an entity's alias again updates it.
-        before = await store.known_as(kind, accessor, name)
-    old = next((one for one in before.aliases if _is(one, alias_id, accessor, name)), None) if before else None
+    elif kind is Entity:  # Writing an entity's alias again updates it.
+        previous_owner = await store.known_as(kind, accessor, name)
+    old = _find_alias(previous_owner, alias_id, accessor, name) if previous_owner else None
     new = replace(old) if old else Alias(name=name, mount_accessor=accessor)
-    new.name, new.mount_accessor = name or new.name, accessor or new.mount_accessor
+    new.name = name or new.name
+    new.mount_accessor = accessor or new.mount_accessor
     new.custom_metadata = _metadata(data, "custom_metadata", new.custom_metadata)
     holder = await store.known_as(kind, new.mount_accessor, new.name)
-    if holder is not None and (before is None or holder.id != before.id):
-        what = "group alias" if kind is Group else "alias"
-        raise ApiError(400, f"combination of mount and {what} name is already in use")
-    owner = await store.get(kind, owner_id) if owner_id else before
+    if holder is not None and (previous_owner is None or holder.id != previous_owner.id):
+        raise ApiError(400, f"combination of mount and {label} name is already in use")
+    owner = await store.get(kind, owner_id) if owner_id else previous_owner
     if owner_id and owner is None:
         raise ApiError(400, "invalid canonical ID")
-    if kind is Entity and new == old and owner == before:
+    if kind is Entity and new == old and owner == previous_owner:
         return None
     new.last_update_time = records.now()
     target = owner or await store.new(kind)
     if owner is None and isinstance(target, Group):
         target.type = EXTERNAL
-    others = [one for one in target.aliases if one.id != new.id]
+    other_aliases = [other for other in target.aliases if other.id != new.id]
     if isinstance(target, Group):
         if target.type != EXTERNAL:
             raise ApiError(400, "alias can't be set on an internal group")
-        others = []  # The new alias replaces the group's old one.
-    elif any(one.mount_accessor == new.mount_accessor for one in others):
+        other_aliases = []  # The new alias replaces the group's old one.
+    elif any(other.mount_accessor == new.mount_accessor for other in other_aliases):
         raise ApiError(400, "Alias already exists for requested entity and mount accessor")
-    if before is not None and before.id != target.id:
-        await remove_alias(store, change, before, new.id)
-    await _set_aliases(store, change, owner, target, [*others, new])
+    if previous_owner is not None and previous_owner.id != target.id:
+        await remove_alias(store, change, previous_owner, new.id)
+    await _set_aliases(store, change, owner, target, [*other_aliases, new])
     return new, target
 
 
-def _is(candidate: Alias, alias_id: str, accessor: str, name: str) -> bool:
-    if alias_id:
-        return candidate.id == alias_id
-    return (candidate.mount_accessor, candidate.name.lower()) == (accessor, name.lower())
+def _find_alias(owner: Principal, alias_id: str, accessor: str, name: str) -> Alias | None:
+    """Return the alias with this ID or, without an ID, the one with this name in the auth method."""
+    for candidate in owner.aliases:
+        if alias_id:
+            if candidate.id == alias_id:
+                return candidate
+        elif candidate.mount_accessor == accessor and candidate.name.lower() == name.lower():
+            return candidate
+    return None
 
 
 async def remove_alias(store: IdentityStore, change: Change, owner: Principal, alias_id: str) -> None:
     """Take an alias from its entity or group."""
-    await _set_aliases(store, change, owner, owner, [one for one in owner.aliases if one.id != alias_id])
+    remaining = [other for other in owner.aliases if other.id != alias_id]
+    await _set_aliases(store, change, owner, owner, remaining)
 
 
 async def _set_aliases(
@@ -173,8 +199,9 @@ async def _set_aliases(
 
     The memberships in external groups that came through a lost alias end, because no later login might remove them.
     """
-    old, new = ({(one.mount_accessor, one.name.lower()) for one in some} for some in (owner.aliases, aliases))
-    for accessor, _ in old - new:
+    old_logins = {(old.mount_accessor, old.name.lower()) for old in owner.aliases}
+    new_logins = {(new.mount_accessor, new.name.lower()) for new in aliases}
+    for accessor, _ in old_logins - new_logins:
         if isinstance(owner, Group):
             await store.remove_members(change, owner.id, Entity)
         else:
