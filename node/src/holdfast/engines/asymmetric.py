@@ -69,7 +69,8 @@ class Workers:
 
 
 # A signature takes milliseconds, and must not wait for keys, which take seconds.
-_GENERATORS, _SIGNERS = Workers("keys"), Workers("signatures")
+_GENERATORS = Workers("keys")
+_SIGNERS = Workers("signatures")
 
 
 @contextlib.contextmanager
@@ -86,7 +87,8 @@ def size_for(kind: str, bits: int) -> int:
     if kind not in SIZES:
         raise ApiError(400, f"invalid key_type: it must be {' or '.join(SIZES)}")
     if bits and kind != "ed25519" and bits not in SIZES[kind]:
-        raise ApiError(400, f"invalid key_bits: an {kind} key has {' or '.join(map(str, sorted(SIZES[kind])))} bits")
+        choices = " or ".join(str(size) for size in sorted(SIZES[kind]))
+        raise ApiError(400, f"invalid key_bits: an {kind} key has {choices} bits")
     return bits or SIZES[kind][0]
 
 
@@ -95,19 +97,25 @@ async def generate(kind: str, bits: int, gone: Callable[[], bool] = bool) -> Pri
     size = size_for(kind, bits)
     if kind == "rsa":
         return await _GENERATORS.run(lambda: rsa.generate_private_key(65537, size), gone)
-    return ec.generate_private_key(CURVES[size]) if kind == "ec" else ed25519.Ed25519PrivateKey.generate()
+    if kind == "ec":
+        return ec.generate_private_key(CURVES[size])
+    return ed25519.Ed25519PrivateKey.generate()
 
 
 async def using(key: object, work: Callable[[], T]) -> T:
     """Return the result of one operation with a private key. With a large key, it runs in a thread."""
-    return await _SIGNERS.run(work) if getattr(key, "key_size", 0) > SIZES["rsa"][0] else work()
+    if getattr(key, "key_size", 0) > SIZES["rsa"][0]:
+        return await _SIGNERS.run(work)
+    return work()
 
 
 def describe(key: PublicKey) -> tuple[str, int]:
     """Return a key's type and size."""
     if isinstance(key, ed25519.Ed25519PublicKey):
         return "ed25519", 0
-    return "rsa" if isinstance(key, rsa.RSAPublicKey) else "ec", key.key_size
+    if isinstance(key, rsa.RSAPublicKey):
+        return "rsa", key.key_size
+    return "ec", key.key_size
 
 
 def checked_public(key: object, field: str) -> PublicKey:
@@ -115,9 +123,11 @@ def checked_public(key: object, field: str) -> PublicKey:
     if isinstance(key, rsa.RSAPublicKey):
         if SIZES["rsa"][0] <= key.key_size <= SIZES["rsa"][-1] and key.public_numbers().e < _MAX_EXPONENT:
             return key
-    elif isinstance(key, ed25519.Ed25519PublicKey) or (
-        isinstance(key, ec.EllipticCurvePublicKey) and isinstance(key.curve, type(CURVES.get(key.key_size)))
-    ):
+    elif isinstance(key, ec.EllipticCurvePublicKey):
+        nist_curve = CURVES.get(key.key_size)
+        if isinstance(key.curve, type(nist_curve)):
+            return key
+    elif isinstance(key, ed25519.Ed25519PublicKey):
         return key
     raise ApiError(
         400, f"invalid {field}: its key must be RSA with 2048 to 8192 bits, ECDSA on a NIST curve, or Ed25519"
@@ -142,26 +152,35 @@ async def check_private(key: PrivateKey, field: str) -> None:
     checked_public(key.public_key(), field)
     if isinstance(key, rsa.RSAPrivateKey):
         with reading(field, "an RSA key whose numbers fit together"):
-            own = key.private_numbers()
-            p, q, n, e = own.p, own.q, own.public_numbers.n, own.public_numbers.e
-            in_range = all(1 < number < n for number in (p, q, own.d, own.iqmp)) and n % 2 and p * q == n
-            if not in_range or own.iqmp * q % p != 1:
-                raise ValueError
-            if any(
-                own.d % (prime - 1) != part or part * e % (prime - 1) != 1
-                for prime, part in ((p, own.dmp1), (q, own.dmq1))
-            ):
+            if not _numbers_fit(key.private_numbers()):
                 raise ValueError
             scheme = padding.PKCS1v15(), hashes.SHA256()
-            key.public_key().verify(await using(key, lambda: key.sign(b"", *scheme)), b"", *scheme)
+            signature = await using(key, lambda: key.sign(b"", *scheme))
+            key.public_key().verify(signature, b"", *scheme)
+
+
+def _numbers_fit(numbers: rsa.RSAPrivateNumbers) -> bool:
+    """Return whether the numbers of an RSA key are in range and agree with each other."""
+    modulus = numbers.public_numbers.n
+    if not all(1 < number < modulus for number in (numbers.p, numbers.q, numbers.d, numbers.iqmp)):
+        return False
+    if modulus % 2 == 0 or numbers.p * numbers.q != modulus:
+        return False
+    if numbers.iqmp * numbers.q % numbers.p != 1:
+        return False
+    for prime, exponent in ((numbers.p, numbers.dmp1), (numbers.q, numbers.dmq1)):
+        if numbers.d % (prime - 1) != exponent:
+            return False
+        if exponent * numbers.public_numbers.e % (prime - 1) != 1:
+            return False
+    return True
 
 
 def private_bytes(key: PrivateKey, encoding: Encoding = Encoding.PEM, *, pkcs8: bool = False) -> bytes:
     """Encode a private key as OpenBao does. Ed25519 has only PKCS #8."""
-    modern = pkcs8 or isinstance(key, ed25519.Ed25519PrivateKey)
-    return key.private_bytes(
-        encoding, PrivateFormat.PKCS8 if modern else PrivateFormat.TraditionalOpenSSL, NoEncryption()
-    )
+    if pkcs8 or isinstance(key, ed25519.Ed25519PrivateKey):
+        return key.private_bytes(encoding, PrivateFormat.PKCS8, NoEncryption())
+    return key.private_bytes(encoding, PrivateFormat.TraditionalOpenSSL, NoEncryption())
 
 
 def public_pem(key: PublicKey) -> str:

@@ -26,9 +26,11 @@ class Cubbyhole(BackendType):
         return await self._view.get(f"{request.owner}/{request.path}") is not None
 
     async def _own(self, request: MountRequest) -> Response | None:
-        answer = await _SECRET.handlers[request.operation](Kv1(self._view.view(request.owner + "/")), request)
-        if answer is not None:
-            answer.lease_duration = 0
-        return answer
+        handler = _SECRET.handlers[request.operation]
+        backend = Kv1(self._view.view(request.owner + "/"))
+        response = await handler(backend, request)
+        if response is not None:
+            response.lease_duration = 0
+        return response
 
     routes = Routes(replace(_SECRET, handlers=dict.fromkeys(_SECRET.handlers, _own), exists=_exists))

@@ -36,17 +36,17 @@ class KeyEngine(BackendType):
 
     async def cached(self, key: str, parse: Callable[[Record], T]) -> T | None:
         """Return the parsed record at `key`, or None. It is parsed again only after a write, so do not change it."""
-        known = self._cache.get(key)
-        if known is None or known[0] != await self.view.version(key):
+        entry = self._cache.get(key)
+        if entry is None or entry[0] != await self.view.version(key):
             record, version = await load(self.view, key)
             self._cache.pop(key, None)
             if record is None:
                 return None
             if len(self._cache) >= _MAX_CACHED:
                 del self._cache[next(iter(self._cache))]
-            known = self._cache[key] = version, parse(record)
-        found: T = known[1]
-        return found
+            entry = self._cache[key] = version, parse(record)
+        parsed: T = entry[1]
+        return parsed
 
     async def exclusively(self, attempt: Callable[[], Awaitable[T]]) -> T:
         """Run a read and the write that depends on it, one at a time, and again if a precondition fails."""
@@ -111,7 +111,9 @@ def left_out(reason: str, *paths: str) -> list[MountRoute]:
 
 def raw(content_type: str, body: str | bytes) -> Response:
     """Return a response that is not JSON."""
-    return Response(bare=True, raw=(content_type.encode(), body.encode() if isinstance(body, str) else body))
+    if isinstance(body, str):
+        body = body.encode()
+    return Response(bare=True, raw=(content_type.encode(), body))
 
 
 async def always(_: KeyEngine, params: Mapping[str, str]) -> bool:

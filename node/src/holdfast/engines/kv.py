@@ -31,10 +31,12 @@ class Kv(BackendType):
 
         Raises ApiError 400 for an unknown version.
         """
-        found = {**options, **({"version": _BY_NAME[name]} if name in _BY_NAME else {})}
-        if found.get("version", "1") not in ("1", "2"):
-            raise ApiError(400, f'invalid version "{found["version"]}" of the kv engine; it must be 1 or 2')
-        return found
+        mount_options = dict(options)
+        if name in _BY_NAME:
+            mount_options["version"] = _BY_NAME[name]
+        if mount_options.get("version", "1") not in ("1", "2"):
+            raise ApiError(400, f'invalid version "{mount_options["version"]}" of the kv engine; it must be 1 or 2')
+        return mount_options
 
     @classmethod
     def needs_upgrade(cls, options: Mapping[str, str], changes: Mapping[str, str]) -> bool:
@@ -59,4 +61,6 @@ class Kv(BackendType):
     @classmethod
     def open(cls, options: Mapping[str, str], view: View, limits: TtlLimits) -> BackendType:
         """Return the KV backend of the version that `options` selects."""
-        return (Kv2 if options.get("version") == "2" else Kv1)(view, limits)
+        if options.get("version") == "2":
+            return Kv2(view, limits)
+        return Kv1(view, limits)

@@ -34,7 +34,9 @@ class Kv1(BackendType):
             return None
         data: dict[str, Any] = stored.decode(item.value)
         lease = _lease(data)
-        return Response(data, lease_duration=int(self.limits.default) if lease is None else lease)
+        if lease is None:
+            lease = int(self.limits.default)
+        return Response(data, lease_duration=lease)
 
     async def _write(self, request: MountRequest) -> None:
         if not request.path:

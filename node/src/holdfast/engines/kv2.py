@@ -19,8 +19,8 @@ from holdfast.engines import stored
 from holdfast.engines.kv2_model import (
     SETTINGS,
     Config,
-    Found,
     Metadata,
+    VersionMetadata,
     check_metadata_cas,
     deletion_time,
     find_version,
@@ -69,7 +69,7 @@ class Outcome:
     puts: dict[str, bytes]
     deletes: list[str] = field(default_factory=list)
     preconditions: dict[str, Version] = field(default_factory=dict)
-    answer: Response | None = None
+    response: Response | None = None
 
 
 Change = Callable[[Metadata | None], Awaitable[Outcome | None]]
@@ -89,7 +89,9 @@ class Kv2(BackendType):
             return Response(status=404, warnings=[_INVALID_PATH.format(_COMMANDS[request.operation])])
         if request.operation not in route.handlers:
             raise unsupported_operation()
-        return None if request.path.endswith("/") else Response(status=404, warnings=[_ROOT])
+        if request.path.endswith("/"):
+            return None
+        return Response(status=404, warnings=[_ROOT])
 
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get("metadata/" + request.params["path"]) is not None
@@ -98,17 +100,21 @@ class Kv2(BackendType):
 
     async def _metadata(self, path: str) -> tuple[Metadata | None, Version]:
         item = await self._view.get("metadata/" + path)
-        return (None, ABSENT) if item is None else (Metadata.from_bytes(item.value), item.version)
+        if item is None:
+            return None, ABSENT
+        return Metadata.from_bytes(item.value), item.version
 
     async def _config(self) -> tuple[Config, Version]:
         item = await self._view.get("config")
-        return (Config(), ABSENT) if item is None else (Config.from_bytes(item.value), item.version)
+        if item is None:
+            return Config(), ABSENT
+        return Config.from_bytes(item.value), item.version
 
     async def _secret(self, path: str, number: int) -> Any:
         item = await self._view.get(f"versions/{path}/{number}")
         return None if item is None else stored.decode(item.value)
 
-    async def _lookup(self, path: str, data: dict[str, Any]) -> tuple[Found, Any] | None:
+    async def _lookup(self, path: str, data: dict[str, Any]) -> tuple[VersionMetadata, Any] | None:
         """Return a consistent pair of a version's metadata and data, or None if the version does not exist.
 
         The data is None if the version is deleted or destroyed. Raises ApiError 503 if the metadata changes during
@@ -118,34 +124,40 @@ class Kv2(BackendType):
         for _ in range(_ATTEMPTS):
             item = await self._view.get(key)
             number = max(0, fields.integer(data, "version")) if data else 0
-            found = None if item is None else find_version(item.value, number)
-            if item is None or found is None:
+            if item is None:
                 return None
-            if found.version.gone():
-                return found, None
-            stored_secret = await self._view.get(f"versions/{path}/{found.number}")
+            metadata = find_version(item.value, number)
+            if metadata is None:
+                return None
+            if metadata.version.gone():
+                return metadata, None
+            stored_secret = await self._view.get(f"versions/{path}/{metadata.number}")
             if self._view.steady or await self._view.version(key) == item.version:
-                return found, None if stored_secret is None else stored.decode(stored_secret.value)
+                secret = None if stored_secret is None else stored.decode(stored_secret.value)
+                return metadata, secret
         raise ApiError(503, "the secret kept changing while it was being read; try again")
 
     async def _read(self, request: MountRequest) -> Response | None:
-        looked = await self._lookup(request.params["path"], request.data)
-        if looked is None:
+        metadata_and_secret = await self._lookup(request.params["path"], request.data)
+        if metadata_and_secret is None:
             return None
-        found, secret = looked
-        status = 404 if found.version.gone() else None
-        return Response({"data": None if status else secret, "metadata": found.about()}, status=status)
+        metadata, secret = metadata_and_secret
+        if metadata.version.gone():
+            return Response({"data": None, "metadata": metadata.as_dict()}, status=404)
+        return Response({"data": secret, "metadata": metadata.as_dict()})
 
     async def _subkeys(self, request: MountRequest) -> Response | None:
-        path, data = request.params["path"], request.data
-        looked = await self._lookup(path, data)
-        if looked is None:
+        path = request.params["path"]
+        data = request.data
+        metadata_and_secret = await self._lookup(path, data)
+        if metadata_and_secret is None:
             return None
-        found, secret = looked
-        if found.version.gone():
-            return Response({"subkeys": None, "metadata": found.about()}, status=404)
-        keys = strip_values(secret or {}, max(0, fields.integer(data, "depth")))
-        return Response({"subkeys": keys, "metadata": found.about()})
+        metadata, secret = metadata_and_secret
+        if metadata.version.gone():
+            return Response({"subkeys": None, "metadata": metadata.as_dict()}, status=404)
+        depth = max(0, fields.integer(data, "depth"))
+        keys = strip_values(secret or {}, depth)
+        return Response({"subkeys": keys, "metadata": metadata.as_dict()})
 
     async def _read_metadata(self, request: MountRequest) -> Response | None:
         metadata, _version = await self._metadata(request.params["path"])
@@ -163,16 +175,20 @@ class Kv2(BackendType):
     async def _scan_detailed(self, request: MountRequest) -> Response:
         return await self._detailed(request.params["path"], await self._scan(request))
 
-    async def _detailed(self, path: str, listed: Response) -> Response:
+    async def _detailed(self, path: str, listing: Response) -> Response:
         """Add each key's metadata to a list response. A folder gets an empty object."""
-        keys = (listed.data or {}).get("keys", [])
-        about = {}
+        keys = (listing.data or {}).get("keys", [])
+        if not keys:
+            return listing
+        key_info = {}
         for index, key in enumerate(keys):
-            metadata = None if key.endswith("/") else (await self._metadata(path + key))[0]
-            about[key] = metadata.as_dict() if metadata else {}
+            metadata = None
+            if not key.endswith("/"):
+                metadata, _version = await self._metadata(path + key)
+            key_info[key] = metadata.as_dict() if metadata else {}
             if index % 200 == 199:
                 await asyncio.sleep(0)
-        return Response({"keys": keys, "key_info": about}) if keys else listed
+        return Response({"keys": keys, "key_info": key_info})
 
     async def _read_config(self, _: MountRequest) -> Response:
         config, _version = await self._config()
@@ -219,23 +235,24 @@ class Kv2(BackendType):
                     await self._view.transaction(expected, outcome.puts, outcome.deletes)
                 except PreconditionFailed:
                     continue
-                return outcome.answer
+                return outcome.response
         raise ApiError(409, "the secret kept changing while it was being written; try again")
 
     async def _store(self, path: str, secret: Any, metadata: Metadata, cas: int | None) -> Outcome:
         """Plan the write of a new version of a secret, using the mount's current configuration."""
         config, version = await self._config()
         metadata.check_cas(config, cas)
-        number, old = metadata.add_version(config, datetime.now(UTC))
+        number, old_numbers = metadata.add_version(config, datetime.now(UTC))
         return Outcome(
-            {"metadata/" + path: metadata.to_bytes(), f"versions/{path}/{number}": stored.encode(secret)},
-            [f"versions/{path}/{gone}" for gone in old],
-            {"config": version},
-            Response(metadata.version_dict(number)),
+            puts={"metadata/" + path: metadata.to_bytes(), f"versions/{path}/{number}": stored.encode(secret)},
+            deletes=[f"versions/{path}/{old_number}" for old_number in old_numbers],
+            preconditions={"config": version},
+            response=Response(metadata.version_dict(number)),
         )
 
     async def _write(self, request: MountRequest) -> Response | None:
-        path, data = request.params["path"], request.data
+        path = request.params["path"]
+        data = request.data
         secret = fields.mapping(data, "data")
         if secret is None and "data" not in data:
             raise ApiError(400, "no data provided")
@@ -248,39 +265,43 @@ class Kv2(BackendType):
         return await self._change(path, change)
 
     async def _patch(self, request: MountRequest) -> Response | None:
-        path, data = request.params["path"], request.data
+        path = request.params["path"]
+        data = request.data
         patch = fields.mapping(data, "data")
         if patch is None and "data" not in data:
             raise ApiError(400, "no data provided")
         cas = _cas(data)
-        gone: list[Response] = []
+        not_found: list[Response] = []
 
         async def change(metadata: Metadata | None) -> Outcome | None:
-            gone.clear()
+            not_found.clear()
             number = metadata.current_version if metadata else 0
             if metadata is None or number not in metadata.versions:
-                gone.append(Response(status=404, bare=True))
+                not_found.append(Response(status=404, bare=True))
                 return None
             if metadata.versions[number].gone():
-                metadata.check_cas((await self._config())[0], cas)
-                gone.append(Response(metadata.version_dict(number), status=404))
+                config, _version = await self._config()
+                metadata.check_cas(config, cas)
+                not_found.append(Response(metadata.version_dict(number), status=404))
                 return None
             merged = merge_patch(await self._secret(path, number), patch or {})
             return await self._store(path, merged, metadata, cas)
 
-        answer = await self._change(path, change)
-        return gone[0] if gone else answer
+        response = await self._change(path, change)
+        return not_found[0] if not_found else response
 
     async def _delete_latest(self, request: MountRequest) -> None:
         await self._mark(request.params["path"], lambda metadata: [metadata.current_version], deleted=True)
 
     async def _delete(self, request: MountRequest) -> None:
-        path, data = request.params["path"], request.data
+        path = request.params["path"]
+        data = request.data
         numbers = _versions(data, "No version number provided")
         await self._mark(path, lambda _: numbers, deleted=True)
 
     async def _undelete(self, request: MountRequest) -> None:
-        path, data = request.params["path"], request.data
+        path = request.params["path"]
+        data = request.data
         numbers = _versions(data, "No version number provided")
         await self._mark(path, lambda _: numbers, deleted=False)
 
@@ -292,16 +313,18 @@ class Kv2(BackendType):
                 return None
             touched = False
             config, config_version = await self._config()
-            later = "" if deleted else deletion_time(config, metadata, datetime.now(UTC))
+            next_deletion = "" if deleted else deletion_time(config, metadata, datetime.now(UTC))
             for number in numbers(metadata):
                 version = metadata.versions.get(number)
-                if version is None or version.destroyed or (deleted and version.deleted):
+                if version is None or version.destroyed:
                     continue
-                if deleted or version.deletion_time:
-                    if not deleted:
-                        version.set_deletion(later, deleted=False)
-                    else:  # A version that was already deleted automatically keeps its deletion time.
-                        version.set_deletion(version.deletion_time if version.gone() else now, deleted=True)
+                if deleted and not version.deleted:
+                    # A version that was already deleted automatically keeps its deletion time.
+                    deleted_at = version.deletion_time if version.gone() else now
+                    version.set_deletion(deleted_at, deleted=True)
+                    touched = True
+                elif not deleted and version.deletion_time:
+                    version.set_deletion(next_deletion, deleted=False)
                     touched = True
             if not touched:
                 return None
@@ -310,17 +333,20 @@ class Kv2(BackendType):
         await self._change(path, change)
 
     async def _destroy(self, request: MountRequest) -> None:
-        path, data = request.params["path"], request.data
+        path = request.params["path"]
+        data = request.data
         numbers = _versions(data, "no version number provided")
 
         async def change(metadata: Metadata | None) -> Outcome | None:
-            known = [number for number in numbers if metadata and number in metadata.versions]
-            if metadata is None or not known:
+            if metadata is None:
                 return None
-            for number in known:
+            existing_numbers = [number for number in numbers if number in metadata.versions]
+            if not existing_numbers:
+                return None
+            for number in existing_numbers:
                 metadata.versions[number].destroy()
-            gone = [f"versions/{path}/{number}" for number in known]
-            return Outcome({"metadata/" + path: metadata.to_bytes()}, gone)
+            data_keys = [f"versions/{path}/{number}" for number in existing_numbers]
+            return Outcome({"metadata/" + path: metadata.to_bytes()}, data_keys)
 
         await self._change(path, change)
 
@@ -335,20 +361,23 @@ class Kv2(BackendType):
 
         With `patch`, it must already exist, and `custom_metadata` is merged (RFC 7396).
         """
-        path, data = request.params["path"], request.data
+        path = request.params["path"]
+        data = request.data
         if not any(name in data for name in SETTINGS):
             return None
         custom = fields.mapping(data, "custom_metadata")
-        without_nulls = {name: value for name, value in (custom or {}).items() if not patch or value is not None}
+        new_pairs = dict(custom or {})
+        if patch:  # Null removes a key.
+            new_pairs = {name: value for name, value in new_pairs.items() if value is not None}
         # Validate the fields before reading the storage.
-        Metadata.new(datetime.now(UTC)).apply({**data, "custom_metadata": without_nulls})
-        missing: list[Response] = []
+        Metadata.new(datetime.now(UTC)).apply({**data, "custom_metadata": new_pairs})
+        not_found: list[Response] = []
 
         async def change(metadata: Metadata | None) -> Outcome | None:
-            missing.clear()
+            not_found.clear()
             request.check_exists(metadata is not None)
             if metadata is None and patch:
-                missing.append(Response(status=404, bare=True))
+                not_found.append(Response(status=404, bare=True))
                 return None
             config, version = await self._config()
             check_metadata_cas(config, metadata, data)
@@ -358,11 +387,11 @@ class Kv2(BackendType):
                 changed["custom_metadata"] = merge_patch(metadata.custom_metadata, custom) if custom else {}
             metadata.apply(changed)
             warnings = config.overrides(data)
-            answer = Response(warnings=warnings) if warnings else None
-            return Outcome({"metadata/" + path: metadata.to_bytes()}, [], {"config": version}, answer)
+            response = Response(warnings=warnings) if warnings else None
+            return Outcome({"metadata/" + path: metadata.to_bytes()}, [], {"config": version}, response)
 
-        answer = await self._change(path, change)
-        return missing[0] if missing else answer
+        response = await self._change(path, change)
+        return not_found[0] if not_found else response
 
     async def _delete_metadata(self, request: MountRequest) -> None:
         path = request.params["path"]
@@ -370,7 +399,8 @@ class Kv2(BackendType):
         async def change(metadata: Metadata | None) -> Outcome | None:
             if metadata is None:
                 return None
-            return Outcome({}, ["metadata/" + path, *(f"versions/{path}/{number}" for number in metadata.versions)])
+            data_keys = [f"versions/{path}/{number}" for number in metadata.versions]
+            return Outcome({}, ["metadata/" + path, *data_keys])
 
         await self._change(path, change)
 

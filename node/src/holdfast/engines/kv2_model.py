@@ -30,8 +30,12 @@ _METADATA = _CONFIG | {
 
 DEFAULT_MAX_VERSIONS = 10
 _CREATED_TIME, _DELETION_TIME, _FLAGS = range(3)  # Positions in a version's record.
-_DESTROYED, _DELETED = 1, 2  # Bit flags in a version's record.
-_MAX_CUSTOM_KEYS, _MAX_CUSTOM_KEY, _MAX_CUSTOM_VALUE = 64, 128, 512
+# Bit flags in a version's record.
+_DESTROYED = 1
+_DELETED = 2
+_MAX_CUSTOM_KEYS = 64
+_MAX_CUSTOM_KEY = 128
+_MAX_CUSTOM_VALUE = 512
 
 
 def timestamp(moment: datetime) -> str:
@@ -39,10 +43,10 @@ def timestamp(moment: datetime) -> str:
     return moment.astimezone(UTC).isoformat().replace("+00:00", "Z")
 
 
-def _from_stored(cls: Callable[..., _T], known: frozenset[str], found: dict[str, Any]) -> _T:
-    """Build an instance of `cls` from its stored fields, putting the unknown ones into `more`."""
-    more = {name: found.pop(name) for name in found.keys() - known}
-    return cls(**found, more=more)
+def _from_stored(cls: Callable[..., _T], known: frozenset[str], record: dict[str, Any]) -> _T:
+    """Build an instance of `cls` from its stored fields, putting the unknown ones into `unknown_fields`."""
+    unknown_fields = {name: record.pop(name) for name in record.keys() - known}
+    return cls(**record, unknown_fields=unknown_fields)
 
 
 @dataclass(slots=True)
@@ -57,21 +61,24 @@ class Config:
     cas_required: bool = False
     delete_version_after: float = 0
     metadata_cas_required: bool = False
-    more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
+    unknown_fields: dict[str, Any] = field(default_factory=dict)  # Written by a later version, and preserved.
 
     def overrides(self, data: dict[str, Any]) -> list[str]:
         """Return warnings for a metadata update (`data`) that turns off check-and-set while the mount enforces it."""
-        return [
-            f'"{name}" set to false, but is mandated by backend config. This value will be ignored.'
-            for name in ("cas_required", "metadata_cas_required")
-            if getattr(self, name) and data.get(name) is not None and not fields.boolean(data, name)
-        ]
+        warnings = []
+        for name in ("cas_required", "metadata_cas_required"):
+            is_enforced = getattr(self, name)
+            if is_enforced and data.get(name) is not None and not fields.boolean(data, name):
+                warnings.append(
+                    f'"{name}" set to false, but is mandated by backend config. This value will be ignored.'
+                )
+        return warnings
 
     def to_bytes(self) -> bytes:
         """Serialise the settings of a KV version 2 mount for storage."""
         return stored.encode(
             {
-                **self.more,
+                **self.unknown_fields,
                 "max_versions": self.max_versions,
                 "cas_required": self.cas_required,
                 "delete_version_after": self.delete_version_after,
@@ -120,13 +127,18 @@ class Version(list[Any]):
     def set_deletion(self, time: str, *, deleted: bool) -> None:
         """Set the deletion time, and whether a request deleted the version."""
         self[_DELETION_TIME] = time
-        self[_FLAGS] = self[_FLAGS] | _DELETED if deleted else self[_FLAGS] & ~_DELETED
+        if deleted:
+            self[_FLAGS] |= _DELETED
+        else:
+            self[_FLAGS] &= ~_DELETED
 
     def gone(self) -> bool:
         """Return whether this version of a secret is currently deleted or destroyed."""
         if self[_FLAGS] & (_DESTROYED | _DELETED):
             return True
-        return bool(self[_DELETION_TIME]) and datetime.fromisoformat(self[_DELETION_TIME]) <= datetime.now(UTC)
+        if not self[_DELETION_TIME]:
+            return False
+        return datetime.fromisoformat(self[_DELETION_TIME]) <= datetime.now(UTC)
 
     def as_dict(self) -> dict[str, Any]:
         """Return the version's fields as the API shows them."""
@@ -148,7 +160,7 @@ class Metadata:
     versions: dict[int, Version] = field(default_factory=dict)
     current_metadata_version: int = 0  # Incremented by each call to `apply`.
     metadata_cas_required: bool = False
-    more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
+    unknown_fields: dict[str, Any] = field(default_factory=dict)  # Written by a later version, and preserved.
 
     @classmethod
     def new(cls, now: datetime) -> Metadata:
@@ -157,16 +169,16 @@ class Metadata:
 
     def to_bytes(self) -> bytes:
         """Serialise the metadata as compact JSON for storage."""
-        more = self.more
+        extra_fields = self.unknown_fields
         if self.current_metadata_version:
-            more = {
-                **more,
+            extra_fields = {
+                **extra_fields,
                 "current_metadata_version": self.current_metadata_version,
                 "metadata_cas_required": self.metadata_cas_required,
             }
         return stored.encode(
             {
-                **more,
+                **extra_fields,
                 "created_time": self.created_time,
                 "updated_time": self.updated_time,
                 "current_version": self.current_version,
@@ -182,15 +194,15 @@ class Metadata:
     @classmethod
     def from_bytes(cls, value: bytes) -> Metadata:
         """Parse metadata that `to_bytes` has serialised."""
-        found = stored.decode(value)
-        found["versions"] = dict(
-            zip(map(int, found["versions"]), map(Version, found["versions"].values()), strict=True)
-        )
-        return _from_stored(cls, _METADATA, found)
+        record = stored.decode(value)
+        numbers = map(int, record["versions"])
+        versions = map(Version, record["versions"].values())
+        record["versions"] = dict(zip(numbers, versions, strict=True))
+        return _from_stored(cls, _METADATA, record)
 
     def version_dict(self, number: int) -> dict[str, Any]:
         """Return the API's `metadata` object for version `number`."""
-        return _about(number, self.versions[number], self.custom_metadata)
+        return _version_dict(number, self.versions[number], self.custom_metadata)
 
     def as_dict(self) -> dict[str, Any]:
         """Return the response data for `GET metadata/:path`."""
@@ -257,7 +269,7 @@ class Metadata:
 
 
 @dataclass(slots=True)
-class Found:
+class VersionMetadata:
     """One version of a KV secret, as read from its metadata.
 
     It has its number, its record, and the secret's custom metadata.
@@ -267,9 +279,9 @@ class Found:
     version: Version
     custom_metadata: dict[str, str] | None
 
-    def about(self) -> dict[str, Any]:
+    def as_dict(self) -> dict[str, Any]:
         """Return the API's `metadata` object for this version of a KV secret."""
-        return _about(self.number, self.version, self.custom_metadata)
+        return _version_dict(self.number, self.version, self.custom_metadata)
 
 
 class _ForReads(msgspec.Struct):
@@ -284,20 +296,20 @@ _decode_for_reads = msgspec.json.Decoder(_ForReads).decode
 _decode_record = msgspec.json.Decoder().decode
 
 
-def find_version(value: bytes, number: int) -> Found | None:
+def find_version(value: bytes, number: int) -> VersionMetadata | None:
     """Return version `number` (0 for the current one) from serialised metadata, or None.
 
     The other versions are not decoded.
     """
-    found = _decode_for_reads(value)
-    number = number or found.current_version
-    record = found.versions.get(number)
+    metadata = _decode_for_reads(value)
+    number = number or metadata.current_version
+    record = metadata.versions.get(number)
     if record is None:
         return None
-    return Found(number, Version(_decode_record(record)), found.custom_metadata)
+    return VersionMetadata(number, Version(_decode_record(record)), metadata.custom_metadata)
 
 
-def _about(number: int, version: Version, custom: dict[str, str] | None) -> dict[str, Any]:
+def _version_dict(number: int, version: Version, custom: dict[str, str] | None) -> dict[str, Any]:
     return {**version.as_dict(), "custom_metadata": custom, "version": number}
 
 
@@ -325,10 +337,13 @@ def deletion_delay(config: Config, metadata: Metadata) -> float:
 
     If both the mount and the secret set a delay, the shorter one applies.
     """
-    mount, own = config.delete_version_after, metadata.delete_version_after
-    if mount < 0 or own < 0:
+    mount_delay = config.delete_version_after
+    secret_delay = metadata.delete_version_after
+    if mount_delay < 0 or secret_delay < 0:
         return 0.0
-    return min(mount, own) if mount and own else mount or own
+    if mount_delay and secret_delay:
+        return min(mount_delay, secret_delay)
+    return mount_delay or secret_delay
 
 
 def check_custom_metadata(custom: dict[str, str]) -> dict[str, str]:
@@ -374,9 +389,11 @@ def strip_values(data: dict[str, Any], depth: int) -> dict[str, Any]:
 
     Objects nested deeper than `depth` also become None. A `depth` of 0 means no limit.
     """
-    return {
-        key: strip_values(value, depth - 1 if depth else 0)
-        if isinstance(value, dict) and value and depth != 1
-        else None
-        for key, value in data.items()
-    }
+    child_depth = depth - 1 if depth else 0
+    structure: dict[str, Any] = {}
+    for key, value in data.items():
+        if isinstance(value, dict) and value and depth != 1:
+            structure[key] = strip_values(value, child_depth)
+        else:
+            structure[key] = None
+    return structure

@@ -74,7 +74,7 @@ def test_reading_one_version_agrees_with_the_whole_record(writes: int, number: i
         assert found is None
         return
     assert found is not None
-    assert found.about() == metadata.version_dict(wanted)
+    assert found.as_dict() == metadata.version_dict(wanted)
     assert found.version.gone() is metadata.versions[wanted].gone()
 
 

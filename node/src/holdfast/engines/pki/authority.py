@@ -21,9 +21,11 @@ from holdfast.framework.records import Record
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
-ISSUER_PREFIX, KEY_PREFIX = "config/issuer/", "config/key/"
+ISSUER_PREFIX = "config/issuer/"
+KEY_PREFIX = "config/key/"
 # Every change of an issuer or key also writes the first of these, so its version stands for all of them.
-ISSUERS_KEY, KEYS_KEY = "config/issuers", "config/keys"
+ISSUERS_KEY = "config/issuers"
+KEYS_KEY = "config/keys"
 USAGES = {"crl-signing": 4, "issuing-certificates": 2, "ocsp-signing": 8, "read-only": 0}
 BEHAVIORS = ("err", "truncate", "permit", "always_enforce_err")  # By their stored numbers. Only Vault has the last.
 _NAME = re.compile(r"\w([\w.-]{0,254}\w)?", re.ASCII)
@@ -33,7 +35,10 @@ E = TypeVar("E", bound=x509.ExtensionType)
 
 def extension(certificate: x509.Certificate, kind: type[E]) -> E | None:
     """Return a certificate's extension of one type, or None."""
-    return next((one.value for one in certificate.extensions if isinstance(one.value, kind)), None)
+    for candidate in certificate.extensions:
+        if isinstance(candidate.value, kind):
+            return candidate.value
+    return None
 
 
 @dataclass
@@ -72,9 +77,9 @@ class Issuer:
     @cached_property
     def identifier(self) -> x509.AuthorityKeyIdentifier:
         """Return the extension by which certificates and CRLs refer to this CA's key."""
-        own = extension(self.certificate, x509.SubjectKeyIdentifier)
-        own = own or x509.SubjectKeyIdentifier.from_public_key(self.certificate.public_key())
-        return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(own)
+        key_identifier = extension(self.certificate, x509.SubjectKeyIdentifier)
+        key_identifier = key_identifier or x509.SubjectKeyIdentifier.from_public_key(self.certificate.public_key())
+        return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(key_identifier)
 
     @cached_property
     def end(self) -> float:
@@ -84,7 +89,8 @@ class Issuer:
     @property
     def chain(self) -> list[str]:
         """Return this certificate and those above it, as PEM."""
-        return [one.strip() for one in self.record.get("ca_chain") or [self.record["certificate"]]]
+        chain = self.record.get("ca_chain") or [self.record["certificate"]]
+        return [pem.strip() for pem in chain]
 
     @property
     def behavior(self) -> str:
@@ -119,21 +125,25 @@ class Authority:
     """All issuers and keys by their IDs, from their records by storage key. Methods raise ApiError 400."""
 
     def __init__(self, records: Mapping[str, Record]) -> None:
-        self.issuers = {one["id"]: Issuer(one) for key, one in records.items() if key.startswith(ISSUER_PREFIX)}
-        self.keys = {one["id"]: Key(one) for key, one in records.items() if key.startswith(KEY_PREFIX)}
-        self.issuer_config: Record = {"default": "", "default_follows_latest_issuer": False} | records.get(
-            ISSUERS_KEY, {}
-        )
+        self.issuers: dict[str, Issuer] = {}
+        self.keys: dict[str, Key] = {}
+        for storage_key, record in records.items():
+            if storage_key.startswith(ISSUER_PREFIX):
+                self.issuers[record["id"]] = Issuer(record)
+            elif storage_key.startswith(KEY_PREFIX):
+                self.keys[record["id"]] = Key(record)
+        issuer_defaults = {"default": "", "default_follows_latest_issuer": False}
+        self.issuer_config: Record = issuer_defaults | records.get(ISSUERS_KEY, {})
         self.key_config: Record = {"default": ""} | records.get(KEYS_KEY, {})
 
     def records(self) -> dict[str, Record]:
         """Return the records by storage key."""
-        return {
-            ISSUERS_KEY: self.issuer_config,
-            KEYS_KEY: self.key_config,
-            **{ISSUER_PREFIX + name: one.record for name, one in self.issuers.items()},
-            **{KEY_PREFIX + name: one.record for name, one in self.keys.items()},
-        }
+        records = {ISSUERS_KEY: self.issuer_config, KEYS_KEY: self.key_config}
+        for issuer_id, issuer in self.issuers.items():
+            records[ISSUER_PREFIX + issuer_id] = issuer.record
+        for key_id, key in self.keys.items():
+            records[KEY_PREFIX + key_id] = key.record
+        return records
 
     def issuer(self, reference: str) -> Issuer:
         """Return the issuer with this ID or name, or the default one."""
@@ -153,34 +163,43 @@ class Authority:
 
     def rename(self, entry: Issuer | Key, name: str) -> None:
         """Give an issuer or a key a name, or none."""
-        field, others = ("key_name", self.keys) if isinstance(entry, Key) else ("issuer_name", self.issuers)
-        if name and (name.lower() == "default" or not _NAME.fullmatch(name)):
-            raise ApiError(400, f"invalid {field}: use letters, digits, dots and hyphens, and not the word default")
-        if name and any(name in (one.record["name"], one.record["id"]) for one in others.values() if one is not entry):
-            raise ApiError(400, f"{field} is already in use")
+        field = "key_name" if isinstance(entry, Key) else "issuer_name"
+        siblings = self.keys if isinstance(entry, Key) else self.issuers
+        if name:
+            if name.lower() == "default" or not _NAME.fullmatch(name):
+                raise ApiError(400, f"invalid {field}: use letters, digits, dots and hyphens, and not the word default")
+            for sibling in siblings.values():
+                if sibling is not entry and name in (sibling.record["name"], sibling.record["id"]):
+                    raise ApiError(400, f"{field} is already in use")
         entry.record["name"] = name
 
     def add_key(self, private: PrivateKey) -> tuple[Key, bool]:
         """Return the entry for a key, and whether it is new. Issuers that were waiting for it get it."""
         public = private.public_key()
-        if known := next((key for key in self.keys.values() if key.private.public_key() == public), None):
-            return known, False
-        name, encoded = _new_id(self.keys), asymmetric.private_bytes(private).decode()
-        key = Key({"id": name, "name": "", "private_key_type": asymmetric.describe(public)[0], "private_key": encoded})
-        self.keys[name], self.key_config["default"] = key, self.key_config["default"] or name
+        for existing in self.keys.values():
+            if existing.private.public_key() == public:
+                return existing, False
+        key_id = _new_id(self.keys)
+        encoded = asymmetric.private_bytes(private).decode()
+        key_type, _ = asymmetric.describe(public)
+        key = Key({"id": key_id, "name": "", "private_key_type": key_type, "private_key": encoded})
+        self.keys[key_id] = key
+        if not self.key_config["default"]:
+            self.key_config["default"] = key_id
         for issuer in self.issuers.values():
             if issuer.certificate.public_key() == public:
-                self._give_key(issuer, name)
+                self._give_key(issuer, key_id)
         return key, True
 
     def add_issuer(self, certificate: x509.Certificate, identifier: str = "") -> tuple[Issuer, bool]:
         """Return the entry for a CA's certificate, and whether it is new."""
-        if known := next((one for one in self.issuers.values() if one.certificate == certificate), None):
-            return known, False
-        name = _new_id(self.issuers, identifier)
-        issuer = self.issuers[name] = Issuer(
+        for existing in self.issuers.values():
+            if existing.certificate == certificate:
+                return existing, False
+        issuer_id = _new_id(self.issuers, identifier)
+        issuer = self.issuers[issuer_id] = Issuer(
             {
-                "id": name,
+                "id": issuer_id,
                 "name": "",
                 "key_id": "",
                 "certificate": certificate.public_bytes(Encoding.PEM).decode(),
@@ -193,7 +212,9 @@ class Authority:
                 "version": 1,
             }
         )
-        issuer.record["usage"] = sum(USAGES.values()) - (0 if issuer.can_sign_crls else USAGES["crl-signing"])
+        issuer.record["usage"] = sum(USAGES.values())
+        if not issuer.can_sign_crls:
+            issuer.record["usage"] -= USAGES["crl-signing"]
         for key_id, key in self.keys.items():
             if key.private.public_key() == certificate.public_key():
                 self._give_key(issuer, key_id)
@@ -206,28 +227,40 @@ class Authority:
 
     def remove(self, entry: Issuer | Key) -> None:
         """Remove an issuer, or a key that no issuer uses."""
-        name = entry.record["id"]
-        if user := next((one for one in self.issuers.values() if one.record["key_id"] == name), None):
-            raise ApiError(400, f"the issuer {user.record['id']} uses this key; delete that first")
-        entries, config = (self.keys, self.key_config) if isinstance(entry, Key) else (self.issuers, self.issuer_config)
-        del entries[name]
-        if config["default"] == name:
+        entry_id = entry.record["id"]
+        for issuer in self.issuers.values():
+            if issuer.record["key_id"] == entry_id:
+                raise ApiError(400, f"the issuer {issuer.record['id']} uses this key; delete that first")
+        if isinstance(entry, Key):
+            del self.keys[entry_id]
+            config = self.key_config
+        else:
+            del self.issuers[entry_id]
+            config = self.issuer_config
+        if config["default"] == entry_id:
             config["default"] = ""
 
     def parents(self, issuer: Issuer) -> list[str]:
         """Return the IDs of the issuers that have signed this one."""
-        named = ((name, one) for name, one in sorted(self.issuers.items()) if one.subject == issuer.parent_name)
-        return [name for name, one in named if one.has_signed(issuer.certificate)]
+        parent_ids = []
+        for candidate_id, candidate in sorted(self.issuers.items()):
+            if candidate.subject == issuer.parent_name and candidate.has_signed(issuer.certificate):
+                parent_ids.append(candidate_id)
+        return parent_ids
 
     def link(self, parents: Mapping[str, list[str]]) -> None:
         """Set each issuer's chain, from the result of `parents` for each ID. A manual chain takes precedence."""
         for name, issuer in self.issuers.items():
-            manual = [one for one in issuer.record.get("manual_chain") or () if one in self.issuers]
-            chain = manual or [name]
-            for member in () if manual else chain:
-                chain += sorted(set(parents[member]).difference(chain))
+            stored_chain = issuer.record.get("manual_chain") or ()
+            manual = [member for member in stored_chain if member in self.issuers]
+            if manual:
+                chain = manual
+            else:
+                chain = [name]
+                for member in chain:  # The chain grows until it has all ancestors.
+                    chain += sorted(set(parents[member]).difference(chain))
             issuer.record["manual_chain"] = manual or None
-            issuer.record["ca_chain"] = [self.issuers[one].record["certificate"] for one in chain]
+            issuer.record["ca_chain"] = [self.issuers[member].record["certificate"] for member in chain]
 
 
 def _new_id(entries: Mapping[str, object], chosen: str = "") -> str:

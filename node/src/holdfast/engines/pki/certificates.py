@@ -35,10 +35,8 @@ def scheme(key: PrivateKey, bits: int = 0, pss: bool = False) -> dict[str, Any]:
     """Return the arguments with which the library's builders sign. A size of 0 selects the hash that fits the key."""
     if isinstance(key, rsa.RSAPrivateKey):
         digest = _HASHES[bits or 256]
-        return {
-            "algorithm": digest,
-            "rsa_padding": padding.PSS(padding.MGF1(digest), digest.digest_size) if pss else None,
-        }
+        rsa_padding = padding.PSS(padding.MGF1(digest), digest.digest_size) if pss else None
+        return {"algorithm": digest, "rsa_padding": rsa_padding}
     if isinstance(key, ec.EllipticCurvePrivateKey):
         return {"algorithm": _HASHES[bits or _CURVE_HASHES.get(key.key_size, 256)]}
     return {"algorithm": None}
@@ -54,10 +52,9 @@ def parse_ca(der: bytes, field: str) -> x509.Certificate:
             raise ApiError(400, f"invalid {field}: {certificate.subject.rfc4514_string()[:200]} is not a CA")
         asymmetric.checked_public(certificate.public_key(), field)
         # Clients compare names byte by byte, so the library must be able to write them as they are.
-        if any(
-            checked_name(name, field).public_bytes() not in der for name in (certificate.subject, certificate.issuer)
-        ):
-            raise ValueError
+        for name in (certificate.subject, certificate.issuer):
+            if checked_name(name, field).public_bytes() not in der:
+                raise ValueError
         if certificate.not_valid_after_utc < certificate.not_valid_before_utc:
             raise ValueError
     return certificate
@@ -76,23 +73,32 @@ class Draft:
 
     def add(self, extensions: Iterable[Extension]) -> None:
         """Add extensions. Each replaces an earlier one of its type."""
-        self.extensions.update({one.oid: x509.Extension(one.oid, critical, one) for one, critical in extensions})
+        for value, critical in extensions:
+            self.extensions[value.oid] = x509.Extension(value.oid, critical, value)
 
     def copy(self, csr: Csr) -> None:
         """Take the subject and the extensions from a CSR, except the one that could make it a CA."""
         self.subject = csr.subject
         self.extensions.pop(x509.SubjectAlternativeName.oid, None)
-        self.extensions.update({one.oid: one for one in csr.extensions if one.oid != x509.BasicConstraints.oid})
+        for requested in csr.extensions:
+            if requested.oid != x509.BasicConstraints.oid:
+                self.extensions[requested.oid] = requested
 
     async def sign(
         self, public: PublicKey, valid: Validity, issuer: Issuer | None, key: PrivateKey
     ) -> x509.Certificate:
         """Return the certificate for the key `public`. Without an issuer, it is self-signed."""
-        own = x509.SubjectKeyIdentifier.from_public_key(public)
-        self.extensions.setdefault(own.oid, x509.Extension(own.oid, False, own))
-        self.add([(issuer.identifier if issuer else x509.AuthorityKeyIdentifier(own.digest, None, None), False)])
+        key_id = x509.SubjectKeyIdentifier.from_public_key(public)
+        self.extensions.setdefault(key_id.oid, x509.Extension(key_id.oid, False, key_id))
+        if issuer:
+            authority_key_id = issuer.identifier
+            issuer_name = issuer.subject
+        else:
+            authority_key_id = x509.AuthorityKeyIdentifier(key_id.digest, None, None)
+            issuer_name = self.subject
+        self.add([(authority_key_id, False)])
         builder = x509.CertificateBuilder(
-            issuer_name=issuer.subject if issuer else self.subject,
+            issuer_name=issuer_name,
             subject_name=self.subject,
             public_key=public,
             serial_number=x509.random_serial_number(),
@@ -127,35 +133,39 @@ class Output:
     @classmethod
     def of(cls, data: Mapping[str, Any]) -> Output:
         """Read `format` and `private_key_format`. Raises ApiError 400."""
-        form, key_form = fields.string(data, "format") or "pem", fields.string(data, "private_key_format")
+        form = fields.string(data, "format") or "pem"
+        key_form = fields.string(data, "private_key_format")
         if form not in ("pem", "der", "pem_bundle"):
             raise ApiError(400, "invalid format: it must be pem, der or pem_bundle")
         if key_form not in ("", "der", "pem", "pkcs8"):
             raise ApiError(400, "invalid private_key_format: it must be der, pem or pkcs8")
         return cls(form, key_form == "pkcs8")
 
-    def one(self, pem: str) -> str:
+    def encode(self, pem: str) -> str:
         """Return a PEM block in this format."""
         if self.form == "der":
-            return base64.b64encode(encoding.pem_blocks(pem, "certificate")[0][1]).decode()
+            _, der = encoding.pem_blocks(pem, "certificate")[0]
+            return base64.b64encode(der).decode()
         return pem.strip()
 
     def fields(self, name: str, pem: bytes, key: PrivateKey | None, chain: Sequence[str] = ()) -> Record:
         """Return the field `name` for a certificate or CSR, and those for its private key if there is one."""
-        found = {name: self.one(pem.decode())}
+        body = {name: self.encode(pem.decode())}
         if key is not None:
-            found["private_key"] = self.one(asymmetric.private_bytes(key, pkcs8=self.pkcs8).decode())
-            found["private_key_type"] = asymmetric.describe(key.public_key())[0]
+            body["private_key"] = self.encode(asymmetric.private_bytes(key, pkcs8=self.pkcs8).decode())
+            body["private_key_type"] = asymmetric.describe(key.public_key())[0]
         if self.form == "pem_bundle":
-            found[name] = "\n".join(filter(None, [found.get("private_key"), found[name], *chain]))
-        return found
+            blocks = [body.get("private_key"), body[name], *chain]
+            body[name] = "\n".join(block for block in blocks if block)
+        return body
 
     def issued(self, certificate: x509.Certificate, key: PrivateKey | None, chain: Sequence[str]) -> Record:
         """Return the fields for a new certificate. `chain` begins with its issuer, and is empty for a root."""
         pem = certificate.public_bytes(Encoding.PEM)
+        issuer_pem = chain[0] if chain else pem.decode()
         return {
             **self.fields("certificate", pem, key, chain),
-            "issuing_ca": self.one(chain[0] if chain else pem.decode()),
+            "issuing_ca": self.encode(issuer_pem),
             "serial_number": encoding.serial_text(certificate.serial_number),
             "expiration": int(certificate.not_valid_after_utc.timestamp()),
         }

@@ -27,15 +27,15 @@ STATE_KEY = "crls/state"
 # The stored number of each revocation_signature_algorithm, with its name, its type of key and the size of its hash.
 ALGORITHMS = {
     0: ("", "", 0),
-    **{
-        first + offset: (name.format(bits), kind, bits)
-        for first, name, kind in (
-            (4, "SHA{}WithRSA", "rsa"),
-            (10, "ECDSAWithSHA{}", "ec"),
-            (13, "SHA{}WithRSAPSS", "rsa"),
-        )
-        for offset, bits in enumerate((256, 384, 512))
-    },
+    4: ("SHA256WithRSA", "rsa", 256),
+    5: ("SHA384WithRSA", "rsa", 384),
+    6: ("SHA512WithRSA", "rsa", 512),
+    10: ("ECDSAWithSHA256", "ec", 256),
+    11: ("ECDSAWithSHA384", "ec", 384),
+    12: ("ECDSAWithSHA512", "ec", 512),
+    13: ("SHA256WithRSAPSS", "rsa", 256),
+    14: ("SHA384WithRSAPSS", "rsa", 384),
+    15: ("SHA512WithRSAPSS", "rsa", 512),
     16: ("Ed25519", "ed25519", 0),
 }
 _BIT_STRING = 0x03
@@ -52,11 +52,15 @@ class Edition:
     @classmethod
     def current(cls, state: Record | None, config: Record, now: float) -> Edition:
         """Return the edition at the time `now`. A new one begins when half of the lifetime has passed, or sooner."""
-        number, changed = (state["number"], min(state["changed"], int(now))) if state else (1, 0)
-        expiry, grace = (int(fields.parse_duration(config[name])) for name in ("expiry", "auto_rebuild_grace_period"))
-        step = max(1, min(expiry // 2, expiry - grace if grace < expiry else expiry))
+        number = state["number"] if state else 1
+        changed = min(state["changed"], int(now)) if state else 0
+        expiry = int(fields.parse_duration(config["expiry"]))
+        grace = int(fields.parse_duration(config["auto_rebuild_grace_period"]))
+        latest_renewal = expiry - grace if grace < expiry else expiry
+        step = max(1, min(expiry // 2, latest_renewal))
         renewals = (int(now) - changed) // step
-        return cls(number + renewals, changed + renewals * step, changed + renewals * step + expiry)
+        start = changed + renewals * step
+        return cls(number + renewals, start, start + expiry)
 
     def next_state(self, now: float) -> Record:
         """Return the state after a change. Its number also follows the clock, so that it rises even after a restore."""
@@ -84,36 +88,50 @@ class Entry(NamedTuple):
     @classmethod
     def of(cls, record: Record) -> Entry:
         """Return the entry for a stored revocation."""
-        parts = children(children(base64.b64decode(record["certificate_bytes"]))[0])
-        serial, _, name = parts[:3] if parts[0][0] == INTEGER else parts[1:4]  # The version is optional.
-        return cls(
-            record.get("issuer_id") or "", name, serial, element(SEQUENCE, serial + der_time(record["revocation_time"]))
-        )
+        certificate = base64.b64decode(record["certificate_bytes"])
+        parts = children(children(certificate)[0])
+        if parts[0][0] != INTEGER:  # Skip the optional version.
+            parts = parts[1:]
+        serial, _, name = parts[:3]
+        der = element(SEQUENCE, serial + der_time(record["revocation_time"]))
+        return cls(record.get("issuer_id") or "", name, serial, der)
 
 
 def revoked_issuers(authority: Authority) -> list[Entry]:
     """Return the entries for the mount's revoked issuers."""
-    revoked = [one for one in authority.issuers.values() if one.record.get("revoked")]
-    return [
-        Entry.of(revocation(one.certificate, parent, one.record["revocation_time"]))
-        for one in revoked
-        for parent in authority.parents(one)[:1]
-    ]
+    entries = []
+    for issuer in authority.issuers.values():
+        if not issuer.record.get("revoked"):
+            continue
+        if parents := authority.parents(issuer):
+            record = revocation(issuer.certificate, parents[0], issuer.record["revocation_time"])
+            entries.append(Entry.of(record))
+    return entries
 
 
 def signer_for(authority: Authority, issuer: Issuer) -> Issuer | None:
     """Return the issuer that signs the CRL of `issuer`, or None if it has no CRL."""
-    return next(
-        (one for one in (issuer, *authority.issuers.values()) if one.may("crl-signing") and one.is_like(issuer)), None
-    )
+    for candidate in (issuer, *authority.issuers.values()):
+        if candidate.may("crl-signing") and candidate.is_like(issuer):
+            return candidate
+    return None
 
 
 def belongs_to(authority: Authority, issuer: Issuer) -> Callable[[Entry], bool]:
     """Return a test for the entries of an issuer's CRL. The name decides if an entry's issuer has been deleted."""
-    alike = {name: one.is_like(issuer) for name, one in authority.issuers.items()}
-    name, own = issuer.subject.public_bytes(), Entry.of(revocation(issuer.certificate, "", 0))
-    itself = own.serial if own.issuer_name == name else b""
-    return lambda entry: alike.get(entry.issuer_id, entry.issuer_name == name) and entry.serial != itself
+    alike = {name: other.is_like(issuer) for name, other in authority.issuers.items()}
+    name = issuer.subject.public_bytes()
+    own_entry = Entry.of(revocation(issuer.certificate, "", 0))
+    own_serial = own_entry.serial if own_entry.issuer_name == name else b""
+
+    def belongs(entry: Entry) -> bool:
+        if entry.serial == own_serial:
+            return False
+        if entry.issuer_id in alike:
+            return alike[entry.issuer_id]
+        return entry.issuer_name == name
+
+    return belongs
 
 
 def sign(issuer: Issuer, key: PrivateKey, edition: Edition, entries: Iterable[bytes]) -> bytes:
@@ -130,7 +148,8 @@ def sign(issuer: Issuer, key: PrivateKey, edition: Edition, entries: Iterable[by
     )
     *head, extensions = children(empty.tbs_certlist_bytes)
     listed = b"".join(entries)
-    body = element(SEQUENCE, b"".join([*head, element(SEQUENCE, listed) if listed else b"", extensions]))
+    revoked_list = element(SEQUENCE, listed) if listed else b""
+    body = element(SEQUENCE, b"".join([*head, revoked_list, extensions]))
     digest: Any = empty.signature_hash_algorithm
     if isinstance(key, rsa.RSAPrivateKey):
         padding: Any = empty.signature_algorithm_parameters

@@ -9,15 +9,19 @@ from datetime import UTC, datetime
 
 from holdfast.logical.response import ApiError
 
-INTEGER, UTF8, SEQUENCE = 0x02, 0x0C, 0x30
-_UTC_TIME, _GENERALIZED_TIME = 0x17, 0x18
+INTEGER = 0x02
+UTF8 = 0x0C
+SEQUENCE = 0x30
+_UTC_TIME = 0x17
+_GENERALIZED_TIME = 0x18
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----END \1-----", re.ASCII)
 _SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
 _PKCS7_SIGNED_DATA = bytes.fromhex("06092a864886f70d010702")  # The OID 1.2.840.113549.1.7.2.
 _MAX_HEADER_BYTES = 6
 _MAX_BLOCKS = 100
 MAX_IMPORT_BYTES = 65_536  # For a CSR, a CA or a key. Parsing a larger one could block the event loop.
-_FIRST_YEAR, _LAST_SHORT_YEAR = 1950, 2049
+_FIRST_YEAR = 1950
+_LAST_SHORT_YEAR = 2049
 
 
 def element(tag: int, content: bytes) -> bytes:
@@ -28,31 +32,40 @@ def element(tag: int, content: bytes) -> bytes:
     return bytes((tag, 0x80 | len(length))) + length + content
 
 
-def _bounds(der: bytes, at: int) -> tuple[int, int]:
-    extra = der[at + 1] & 0x7F if der[at + 1] & 0x80 else 0
-    start = at + 2 + extra
-    return start, start + (int.from_bytes(der[at + 2 : start]) if extra else der[at + 1])
+def _bounds(der: bytes, offset: int) -> tuple[int, int]:
+    """Return where the content of the DER element at `offset` starts and ends."""
+    length = der[offset + 1]
+    start = offset + 2
+    if length > 0x80:  # The low bits count the bytes that hold the length.
+        start += length & 0x7F
+        length = int.from_bytes(der[offset + 2 : start])
+    return start, start + length
 
 
 def content(der: bytes) -> bytes:
     """Return the content of a DER element that the library has already parsed."""
-    return der[slice(*_bounds(der, 0))]
+    start, end = _bounds(der, 0)
+    return der[start:end]
 
 
 def children(der: bytes) -> list[bytes]:
     """Return the elements in a DER sequence that the library has already parsed."""
-    (at, end), found = _bounds(der, 0), []
-    while at < end:
-        found.append(der[at : _bounds(der, at)[1]])
-        at += len(found[-1])
-    return found
+    offset, end = _bounds(der, 0)
+    elements = []
+    while offset < end:
+        _, child_end = _bounds(der, offset)
+        elements.append(der[offset:child_end])
+        offset += len(elements[-1])
+    return elements
 
 
 def der_time(seconds: float) -> bytes:
     """Return a Unix time as a time of X.509."""
     moment = datetime.fromtimestamp(seconds, UTC)
     digits = moment.strftime("%Y%m%d%H%M%SZ").encode()
-    return element(_UTC_TIME, digits[2:]) if moment.year <= _LAST_SHORT_YEAR else element(_GENERALIZED_TIME, digits)
+    if moment.year <= _LAST_SHORT_YEAR:
+        return element(_UTC_TIME, digits[2:])
+    return element(_GENERALIZED_TIME, digits)
 
 
 def pem(label: str, der: bytes) -> str:
@@ -71,15 +84,18 @@ def pem_blocks(text: str, field: str, longest: int = 0) -> list[tuple[str, bytes
         raise ApiError(400, f"invalid {field}: it has more than {_MAX_BLOCKS} PEM blocks")
     if "BEGIN ENCRYPTED" in text or "4,ENCRYPTED" in text:
         raise ApiError(400, f"invalid {field}: its key is encrypted; decrypt it with openssl pkey")
+    blocks = []
     try:
-        found = [(label, base64.b64decode("".join(body.split()), validate=True)) for label, body in _PEM.findall(text)]
+        for label, body in _PEM.findall(text):
+            encoded = "".join(body.split())
+            blocks.append((label, base64.b64decode(encoded, validate=True)))
     except ValueError:
-        found = []
-    if not found or not len(found) == text.count("-----BEGIN") == text.count("-----END"):
+        blocks = []
+    if not blocks or not len(blocks) == text.count("-----BEGIN") == text.count("-----END"):
         raise ApiError(400, f"invalid {field}: expected complete PEM blocks, each from -----BEGIN to -----END")
-    if longest and any(len(der) > longest for _, der in found):
+    if longest and any(len(der) > longest for _, der in blocks):
         raise ApiError(400, f"invalid {field}: a PEM block has more than {longest} bytes")
-    return found
+    return blocks
 
 
 def first_public_block(text: str, field: str, longest: int = 0) -> bytes:
@@ -99,7 +115,8 @@ def refuse_pkcs7(der: bytes, field: str) -> None:
 
 def serial_text(number: int, separator: str = ":") -> str:
     """Return a serial number as the API shows it. Storage keys have hyphens instead."""
-    return abs(number).to_bytes(max(1, (number.bit_length() + 7) // 8)).hex(separator)
+    size = max(1, (number.bit_length() + 7) // 8)
+    return abs(number).to_bytes(size).hex(separator)
 
 
 def serial_key(text: str) -> str:

@@ -60,12 +60,12 @@ CONSTRAINT_FIELDS = tuple(f"{side}_{kind}" for side in ("permitted", "excluded")
 
 def unknown_usages(role: Record) -> list[str]:
     """Return a warning for each usage that has no effect. OpenBao accepts them too."""
-    return [
-        f"{field} has the unknown value {name[:100]}, which is ignored"
-        for field, known in (("key_usage", _USAGES), ("ext_key_usage", _PURPOSES))
-        for name in role[field]
-        if name.lower() not in known
-    ]
+    warnings = []
+    for field, known in (("key_usage", _USAGES), ("ext_key_usage", _PURPOSES)):
+        for name in role[field]:
+            if name.lower() not in known:
+                warnings.append(f"{field} has the unknown value {name[:100]}, which is ignored")
+    return warnings
 
 
 def key_usage(names: Iterable[str]) -> Iterator[Extension]:
@@ -80,28 +80,33 @@ def key_usage(names: Iterable[str]) -> Iterator[Extension]:
 def of_role(role: Record) -> Iterator[Extension]:
     """Yield the extensions that all certificates of a role have."""
     yield from key_usage(role["key_usage"])
-    wanted = {name.strip().lower() for name in role["ext_key_usage"]} | {FLAGS[flag] for flag in FLAGS if role[flag]}
+    wanted = {name.strip().lower() for name in role["ext_key_usage"]}
+    wanted |= {purpose for flag, purpose in FLAGS.items() if role[flag]}
     dotted = [oid for name, oid in _PURPOSES.items() if name in wanted] + role["ext_key_usage_oids"]
     with reading("ext_key_usage_oids", "OIDs such as 1.3.6.1.5.5.7.3.1"):
         purposes = [x509.ObjectIdentifier(oid) for oid in dotted]
     if purposes:
         yield x509.ExtendedKeyUsage(purposes), False
     with reading("policy_identifiers", "OIDs, or a JSON list of objects with oid, cps and notice"):
-        policies = [_policy(json.loads(one) if one[:1] == "{" else {"oid": one}) for one in role["policy_identifiers"]]
+        policies = [_policy(text) for text in role["policy_identifiers"]]
     if policies:
         yield x509.CertificatePolicies(policies), False
     if role["basic_constraints_valid_for_non_ca"]:
         yield x509.BasicConstraints(ca=False, path_length=None), True
 
 
-def _policy(given: Mapping[str, str]) -> x509.PolicyInformation:
-    if not all(isinstance(value, str) for value in given.values()) or not given.get("cps", "").isascii():
+def _policy(text: str) -> x509.PolicyInformation:
+    """Parse a certificate policy, which is an OID or a JSON object."""
+    policy = json.loads(text) if text[:1] == "{" else {"oid": text}
+    if not all(isinstance(value, str) for value in policy.values()) or not policy.get("cps", "").isascii():
         raise ValueError
-    qualifiers: list[str | x509.UserNotice] = [given["cps"]] if given.get("cps") else []
-    if given.get("notice"):
-        given["notice"].encode()  # This refuses half of a surrogate pair, which JSON can express.
-        qualifiers.append(x509.UserNotice(None, given["notice"]))
-    return x509.PolicyInformation(x509.ObjectIdentifier(given["oid"]), qualifiers or None)
+    qualifiers: list[str | x509.UserNotice] = []
+    if policy.get("cps"):
+        qualifiers.append(policy["cps"])
+    if policy.get("notice"):
+        policy["notice"].encode()  # This refuses half of a surrogate pair, which JSON can express.
+        qualifiers.append(x509.UserNotice(None, policy["notice"]))
+    return x509.PolicyInformation(x509.ObjectIdentifier(policy["oid"]), qualifiers or None)
 
 
 def name_constraints(data: Mapping[str, Any]) -> Iterator[Extension]:
@@ -109,8 +114,10 @@ def name_constraints(data: Mapping[str, Any]) -> Iterator[Extension]:
     sides: dict[str, list[x509.GeneralName]] = {"permitted": [], "excluded": []}
     for field in CONSTRAINT_FIELDS:
         side, _, kind = field.partition("_")
-        with reading(field, "networks" if kind == "ip_ranges" else "names in ASCII"):
-            sides[side] += map(_CONSTRAINTS[kind], filter(None, texts(data, field)))
+        expected = "networks" if kind == "ip_ranges" else "names in ASCII"
+        parse = _CONSTRAINTS[kind]
+        with reading(field, expected):
+            sides[side] += [parse(text) for text in texts(data, field) if text]
     if any(sides.values()):
         with reading("permitted_dns_domains or excluded_dns_domains", "names without a wildcard"):
             constraints = x509.NameConstraints(sides["permitted"] or None, sides["excluded"] or None)
@@ -121,16 +128,19 @@ def locations(urls: Record, values: Mapping[str, str]) -> Iterator[Extension]:
     """Yield the addresses of the issuer and of its CRL. `values` fill in the templates, if those are enabled."""
 
     def address(url: str) -> x509.UniformResourceIdentifier:
-        for name, value in values.items() if urls["enable_templating"] else ():
-            if f"{{{{{name}}}}}" in url and not value:
-                raise ApiError(400, f"an address in config/urls needs {name}; set it in config/cluster")
-            url = url.replace(f"{{{{{name}}}}}", value)
+        if urls["enable_templating"]:
+            for name, value in values.items():
+                template = "{{" + name + "}}"
+                if template in url and not value:
+                    raise ApiError(400, f"an address in config/urls needs {name}; set it in config/cluster")
+                url = url.replace(template, value)
         with reading("config/urls", "addresses in ASCII"):
             return x509.UniformResourceIdentifier(url)
 
     if issuers := urls["issuing_certificates"]:
         method = AuthorityInformationAccessOID.CA_ISSUERS
-        yield x509.AuthorityInformationAccess([x509.AccessDescription(method, address(url)) for url in issuers]), False
+        descriptions = [x509.AccessDescription(method, address(url)) for url in issuers]
+        yield x509.AuthorityInformationAccess(descriptions), False
     if crls := urls["crl_distribution_points"]:
         points = [x509.DistributionPoint([address(url)], None, None, None) for url in crls]
         yield x509.CRLDistributionPoints(points), False

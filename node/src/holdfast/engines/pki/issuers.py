@@ -22,50 +22,60 @@ from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Response
 
-_ALGORITHM, _FOLLOWS = "revocation_signature_algorithm", "default_follows_latest_issuer"
+_ALGORITHM = "revocation_signature_algorithm"
+_FOLLOWS = "default_follows_latest_issuer"
 
 
-def _shown(issuer: Issuer) -> Record:
+def _issuer_fields(issuer: Issuer) -> Record:
     record = issuer.record
-    found = {
+    usages = [name for name, bit in USAGES.items() if record["usage"] & bit == bit]
+    algorithm, _, _ = crl.ALGORITHMS.get(record.get(_ALGORITHM, 0), crl.ALGORITHMS[0])
+    body = {
         "issuer_id": record["id"],
         "issuer_name": record["name"],
-        **{name: record.get(name) for name in ("key_id", "certificate", "ca_chain", "manual_chain")},
+        "key_id": record.get("key_id"),
+        "certificate": record.get("certificate"),
+        "ca_chain": record.get("ca_chain"),
+        "manual_chain": record.get("manual_chain"),
         "leaf_not_after_behavior": issuer.behavior,
-        "usage": ",".join(name for name, bit in USAGES.items() if record["usage"] & bit == bit),
-        _ALGORITHM: crl.ALGORITHMS.get(record.get(_ALGORITHM, 0), crl.ALGORITHMS[0])[0],
+        "usage": ",".join(usages),
+        _ALGORITHM: algorithm,
         "revoked": bool(record.get("revoked")),
         **ISSUER_URLS.shown(record.get("aia_uris") or {}),
     }
     if not record.get("aia_uris"):
-        del found["enable_aia_url_templating"]
-    if found["revoked"]:
-        found.update(revocation_time=record["revocation_time"], revocation_time_rfc3339=record["revocation_time_utc"])
-    return found
+        del body["enable_aia_url_templating"]
+    if body["revoked"]:
+        body.update(revocation_time=record["revocation_time"], revocation_time_rfc3339=record["revocation_time_utc"])
+    return body
 
 
 async def _list(store: Store, request: MountRequest) -> Response | None:
-    authority, (after, limit) = await store.authority(), page_bounds(request.data)
+    authority = await store.authority()
+    after, limit = page_bounds(request.data)
     if request.path.startswith("keys"):
         default = authority.key_config["default"]
-        about = {name: {"key_name": key.record["name"]} for name, key in authority.keys.items()}
+        summaries = {name: {"key_name": key.record["name"]} for name, key in authority.keys.items()}
     else:
         default = authority.issuer_config["default"]
-        about = {
-            name: {
-                "issuer_name": one.record["name"],
-                **{field: one.record[field] for field in ("key_id", "serial_number")},
+        summaries = {}
+        for name, issuer in authority.issuers.items():
+            summaries[name] = {
+                "issuer_name": issuer.record["name"],
+                "key_id": issuer.record["key_id"],
+                "serial_number": issuer.record["serial_number"],
             }
-            for name, one in authority.issuers.items()
-        }
-    names = sorted(name for name in about if name > after)[: limit or None]
-    info = {name: about[name] | {"is_default": name == default} for name in names}
-    return Response({"keys": names, "key_info": info}) if names else None
+    names = sorted(name for name in summaries if name > after)[: limit or None]
+    if not names:
+        return None
+    info = {name: summaries[name] | {"is_default": name == default} for name in names}
+    return Response({"keys": names, "key_info": info})
 
 
 async def _read(store: Store, request: MountRequest) -> Response:
     try:
-        return Response(_shown((await store.authority()).issuer(request.params["issuer_ref"])))
+        authority = await store.authority()
+        return Response(_issuer_fields(authority.issuer(request.params["issuer_ref"])))
     except ApiError as error:
         raise ApiError(500, *error.errors) from None  # Clients tell a deleted issuer by OpenBao's status and text.
 
@@ -73,11 +83,39 @@ async def _read(store: Store, request: MountRequest) -> Response:
 async def _write(store: Store, request: MountRequest) -> Response:
     def change(authority: Authority) -> Issuer:
         issuer = authority.issuer(request.params["issuer_ref"])
-        before = _shown(issuer)
-        _apply(authority, issuer, (before if request.operation is PATCH else {"usage": before["usage"]}) | request.data)
+        before = _issuer_fields(issuer)
+        kept_fields = before if request.operation is PATCH else {"usage": before["usage"]}
+        _apply(authority, issuer, kept_fields | request.data)
         return issuer
 
-    return Response(_shown(await store.change(change)))
+    return Response(_issuer_fields(await store.change(change)))
+
+
+def _requested_algorithm(issuer: Issuer, data: Mapping[str, Any]) -> int:
+    """Return the stored number of the algorithm for an issuer's CRL. Raises ApiError 400."""
+    public_key = asymmetric.checked_public(issuer.certificate.public_key(), "issuer_ref")
+    issuer_key_type, _ = asymmetric.describe(public_key)
+    algorithms = {}
+    for number, (name, key_type, _) in crl.ALGORITHMS.items():
+        if key_type in ("", issuer_key_type):
+            algorithms[name.lower()] = number
+    algorithm = fields.string(data, _ALGORITHM).lower()
+    if algorithm not in algorithms:
+        choices = ", ".join(name for name in algorithms if name)
+        raise ApiError(400, f"invalid {_ALGORITHM}: this issuer can use {choices}")
+    return algorithms[algorithm]
+
+
+def _requested_chain(authority: Authority, issuer: Issuer, data: Mapping[str, Any]) -> list[str]:
+    """Return the IDs of the issuers in `manual_chain`. Raises ApiError 400."""
+    chain = []
+    for reference in texts(data, "manual_chain"):
+        member = issuer if reference == "self" else authority.issuer(reference)
+        chain.append(member.record["id"])
+    has_duplicates = len(set(chain)) < len(chain)
+    if chain and (chain[0] != issuer.record["id"] or has_duplicates):
+        raise ApiError(400, "invalid manual_chain: it must begin with self, and name each issuer once")
+    return chain
 
 
 def _apply(authority: Authority, issuer: Issuer, data: Mapping[str, Any]) -> None:
@@ -91,19 +129,14 @@ def _apply(authority: Authority, issuer: Issuer, data: Mapping[str, Any]) -> Non
     possible = [name for name in USAGES if not impossible.get(name)]
     if not usages.issubset(possible):
         raise ApiError(400, f"invalid usage: this issuer can have {', '.join(possible)}")
-    kind, _ = asymmetric.describe(asymmetric.checked_public(issuer.certificate.public_key(), "issuer_ref"))
-    algorithms = {name.lower(): number for number, (name, own, _) in crl.ALGORITHMS.items() if own in ("", kind)}
-    if (algorithm := fields.string(data, _ALGORITHM).lower()) not in algorithms:
-        raise ApiError(400, f"invalid {_ALGORITHM}: this issuer can use {', '.join(filter(None, algorithms))}")
-    chain = [(issuer if one == "self" else authority.issuer(one)).record["id"] for one in texts(data, "manual_chain")]
-    if chain[:1] not in ([], [record["id"]]) or len(set(chain)) < len(chain):
-        raise ApiError(400, "invalid manual_chain: it must begin with self, and name each issuer once")
+    algorithm = _requested_algorithm(issuer, data)
+    chain = _requested_chain(authority, issuer, data)
     urls = ISSUER_URLS.new()
     ISSUER_URLS.apply(urls, data)
     record.update(
         not_after_behavior=BEHAVIORS.index(behavior),
         usage=sum(USAGES[name] for name in usages),
-        revocation_signature_algorithm=algorithms[algorithm],
+        revocation_signature_algorithm=algorithm,
         manual_chain=chain or None,
         aia_uris=urls if any(urls.values()) else None,
         last_modified=fields.format_time(time.time()),
@@ -112,14 +145,15 @@ def _apply(authority: Authority, issuer: Issuer, data: Mapping[str, Any]) -> Non
 
 async def _revoke(store: Store, request: MountRequest) -> Response:
     def change(authority: Authority) -> Issuer:
-        issuer, now = authority.issuer(request.params["issuer_ref"]), time.time()
+        issuer = authority.issuer(request.params["issuer_ref"])
+        now = time.time()
         if not issuer.record.get("revoked"):
             issuer.record.update(revoked=True, revocation_time=int(now), revocation_time_utc=fields.format_time(now))
             issuer.record["usage"] &= ~USAGES["issuing-certificates"]
         return issuer
 
     warning = "If another mount or CA has signed this issuer, revoke its serial number there too."
-    return Response(_shown(await store.change(change)), warnings=[warning])
+    return Response(_issuer_fields(await store.change(change)), warnings=[warning])
 
 
 async def _delete(store: Store, request: MountRequest) -> None:
@@ -139,11 +173,13 @@ async def _delete(store: Store, request: MountRequest) -> None:
 
 
 async def _read_key(store: Store, request: MountRequest) -> Response:
-    return _shown_key((await store.authority()).key(request.params["key_ref"]))
+    authority = await store.authority()
+    return _key_response(authority.key(request.params["key_ref"]))
 
 
-def _shown_key(key: Key) -> Response:
-    record, identifier = key.record, x509.SubjectKeyIdentifier.from_public_key(key.private.public_key())
+def _key_response(key: Key) -> Response:
+    record = key.record
+    identifier = x509.SubjectKeyIdentifier.from_public_key(key.private.public_key())
     names = {"key_id": record["id"], "key_name": record["name"], "key_type": record["private_key_type"]}
     return Response({**names, "subject_key_id": identifier.digest.hex(":")})
 
@@ -154,16 +190,18 @@ async def _write_key(store: Store, request: MountRequest) -> Response:
         authority.rename(key, fields.string(request.data, "key_name"))
         return key
 
-    return _shown_key(await store.change(change))
+    return _key_response(await store.change(change))
 
 
 async def _read_default(store: Store, request: MountRequest) -> Response:
     authority = await store.authority()
-    return Response(dict(authority.key_config if request.path == "config/keys" else authority.issuer_config))
+    config = authority.key_config if request.path == "config/keys" else authority.issuer_config
+    return Response(dict(config))
 
 
 async def _write_default(store: Store, request: MountRequest) -> Response:
-    reference = fields.string(request.data, "default") or ("next" if request.path == "root/replace" else "default")
+    fallback = "next" if request.path == "root/replace" else "default"
+    reference = fields.string(request.data, "default") or fallback
 
     def change(authority: Authority) -> Record:
         if request.path == "config/keys":

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from cryptography import x509
 
@@ -55,7 +55,7 @@ _FROM_ROLE = (
 
 def role_parameters(*names: str) -> list[Parameter]:
     """Return the fields of a role that a path without a role takes from its request."""
-    return [one for one in ROLE.parameters if one.name in names]
+    return [parameter for parameter in ROLE.parameters if parameter.name in names]
 
 
 async def _read_role(store: Store, request: MountRequest) -> Response | None:
@@ -74,7 +74,12 @@ async def _write_role(store: Store, request: MountRequest) -> Response:
         ROLE.apply(record, request.data)
         values = Role(record).values
         # As in OpenBao, the size of the hash depends on the role's type of key.
-        bits = {"rsa": values["signature_bits"] or 256, "ec": values["signature_bits"]}.get(values["key_type"], 0)
+        if values["key_type"] == "rsa":
+            bits = values["signature_bits"] or 256
+        elif values["key_type"] == "ec":
+            bits = values["signature_bits"]
+        else:
+            bits = 0
         record.update(key_bits=values["key_bits"], signature_bits=bits)
         await store.view.transaction({key: version}, {key: encode(record)})
         return Response(ROLE.shown(record), warnings=extensions.unknown_usages(values) or None)
@@ -91,38 +96,44 @@ async def _issue(store: Store, request: MountRequest) -> Response:
 
 
 async def _sign(store: Store, request: MountRequest) -> Response:
-    role, csr = await store.role(request.params["role"]), Csr.parse(fields.string(request.data, "csr"))
+    role = await store.role(request.params["role"])
+    csr = Csr.parse(fields.string(request.data, "csr"))
     rules.check_key(role.values, csr.key)
     return await _certify(store, request, role, csr)
 
 
 async def _sign_verbatim(store: Store, request: MountRequest) -> Response:
-    data, name = request.data, request.params.get("role") or fields.string(request.data, "role")
-    own = (await store.role(name)).values if name else ROLE.defaults
-    settings = {field: own[field] for field in _FROM_ROLE} | {
-        field: data[field] for field in _VERBATIM if field in data
-    }
-    return await _certify(
-        store, request, Role.unrestricted(settings), Csr.parse(fields.string(data, "csr")), verbatim=True
-    )
+    data = request.data
+    name = request.params.get("role") or fields.string(request.data, "role")
+    role_values = (await store.role(name)).values if name else ROLE.defaults
+    settings = {field: role_values[field] for field in _FROM_ROLE}
+    settings |= {field: data[field] for field in _VERBATIM if field in data}
+    role = Role.unrestricted(settings)
+    csr = Csr.parse(fields.string(data, "csr"))
+    return await _certify(store, request, role, csr, verbatim=True)
 
 
 async def _certify(
     store: Store, request: MountRequest, role: Role, csr: Csr | None, *, verbatim: bool = False
 ) -> Response:
-    data, values = request.data, role.values
-    output, names = Output.of(data), Names.requested(values, data, csr)
+    data = request.data
+    values = role.values
+    output = Output.of(data)
+    names = Names.requested(values, data, csr)
     without_roots = fields.boolean(data, "remove_roots_from_chain")
     await rules.check_names(values, names, request.sender)
-    draft, private = Draft(role, names), None
+    draft = Draft(role, names)
+    private = None
     if csr is None:
-        chosen = data if values["key_type"] == "any" else values
-        kind, bits = fields.string(chosen, "key_type"), fields.natural(chosen, "key_bits")
+        key_settings = data if values["key_type"] == "any" else values
+        kind = fields.string(key_settings, "key_type")
+        bits = fields.natural(key_settings, "key_bits")
         private = await asymmetric.generate(kind, bits, request.sender.gone)
         public = private.public_key()
     else:
         public = csr.key
-    issuer, key = (await store.authority()).signer(request.params.get("issuer_ref") or values["issuer_ref"])
+    authority = await store.authority()
+    issuer, key = authority.signer(request.params.get("issuer_ref") or values["issuer_ref"])
     valid = rules.validity(values, data, store.limits, int(time.time()), issuer.end, issuer.behavior)
     draft.add(await store.locations(issuer.record))
     if csr is not None and verbatim:
@@ -131,11 +142,15 @@ async def _certify(
     if not values["no_store"]:
         await store.view.transaction({}, stored_certificate(certificate))
     chain = issuer.chain
-    found = output.issued(certificate, private, chain) | {"not_before": int(valid.start)}
-    if shown := [output.one(one) for one in chain if not (without_roots and _is_root(one))]:
-        found["ca_chain"] = shown
+    body = output.issued(certificate, private, chain)
+    body["not_before"] = int(valid.start)
+    if without_roots:
+        chain = [pem for pem in chain if not _is_root(pem)]
+    if chain:
+        body["ca_chain"] = [output.encode(pem) for pem in chain]
     ignored = [f"alt_names has {name}, which is not a host name and is left out" for name in names.ignored]
-    return Response(found, warnings=valid.warnings + ignored or None)
+    warnings = valid.warnings + ignored
+    return Response(body, warnings=warnings or None)
 
 
 def _is_root(pem: str) -> bool:
@@ -144,7 +159,9 @@ def _is_root(pem: str) -> bool:
 
 
 async def _stores_nothing(store: Store, params: Mapping[str, str]) -> bool:
-    role = await store.cached(ROLE_PREFIX + params["role"], Role) if "role" in params else None
+    if "role" not in params:
+        return False
+    role = await store.cached(ROLE_PREFIX + params["role"], Role)
     return role is not None and bool(role.values["no_store"])
 
 
@@ -159,6 +176,18 @@ _SIGNING = {
     "sign-verbatim": _AS_IT_IS,
     "sign-verbatim/:role": _AS_IT_IS,
 }
+
+
+def _signing_routes() -> Iterator[MountRoute]:
+    """Yield each route that signs, both for the role's issuer and for one that the path names."""
+    for path, (handler, summary, extra_parameters) in _SIGNING.items():
+        parameters = (*_LEAF, *extra_parameters)
+        for prefix in ("", "issuer/:issuer_ref/"):
+            yield MountRoute(
+                prefix + path, {UPDATE: handler}, summary, parameters=parameters, stateless=_stores_nothing
+            )
+
+
 ROUTES = (
     list_route("roles", ROLE_PREFIX, "List the roles."),
     MountRoute(
@@ -168,9 +197,5 @@ ROUTES = (
         parameters=ROLE.parameters,
         defines_access=True,
     ),
-    *(
-        MountRoute(above + path, {UPDATE: handler}, summary, parameters=(*_LEAF, *more), stateless=_stores_nothing)
-        for path, (handler, summary, more) in _SIGNING.items()
-        for above in ("", "issuer/:issuer_ref/")
-    ),
+    *_signing_routes(),
 )

@@ -33,7 +33,10 @@ SUBJECT = {
 }
 _PRINTABLE = re.compile(r"[A-Za-z0-9 '()+,./:=?-]*")
 _OTHER = re.compile(r"([0-9.]+);UTF-?8:(.*)", re.IGNORECASE)
-_MAX_NAMES, _MAX_CHARS, _MAX_DNS_CHARS, _MAX_LABEL_CHARS = 1000, 2048, 253, 63
+_MAX_NAMES = 1000
+_MAX_CHARS = 2048
+_MAX_DNS_CHARS = 253
+_MAX_LABEL_CHARS = 63
 _MAX_TOTAL_CHARS = 65_536
 _MAX_NON_ASCII_CHARS = 2048  # Punycode is slow.
 MAX_SUBJECT_VALUES = 100
@@ -60,7 +63,10 @@ class Csr:
             if not request.is_signature_valid:
                 raise ApiError(400, "invalid csr: its signature is wrong, or uses a weaker hash than SHA-256")
             extensions = request.extensions
-            names = [name for one in extensions if one.oid == x509.SubjectAlternativeName.oid for name in one.value]
+            names: list[x509.GeneralName] = []
+            for extension in extensions:
+                if extension.oid == x509.SubjectAlternativeName.oid:
+                    names.extend(extension.value)
             return cls(key, checked_name(request.subject, "csr"), extensions, names)
 
     def alternative(self, kind: type[x509.GeneralName]) -> list[Any]:
@@ -97,29 +103,38 @@ class Names:
         if names.common and not fields.boolean(data, "exclude_cn_from_sans"):
             names._add(names.common, "common_name")
         if from_csr is None:
-            further = _listed(data, "alt_names")
-            if sum(len(name) - len(name.encode("ascii", "ignore")) for name in further) > _MAX_NON_ASCII_CHARS:
+            alt_names = _listed(data, "alt_names")
+            non_ascii_count = sum(len(name) - len(name.encode("ascii", "ignore")) for name in alt_names)
+            if non_ascii_count > _MAX_NON_ASCII_CHARS:
                 raise ApiError(400, "invalid alt_names: too many characters are outside ASCII; send them as Punycode")
-            names.ignored = [name for name in further if not names._add(name, "alt_names")]
+            for name in alt_names:
+                if not names._add(name, "alt_names"):
+                    names.ignored.append(name)
             names.uris = _listed(data, "uri_sans", ascii_only=True)
             with reading("ip_sans", "IP addresses"):
                 names.addresses = [_address(text) for text in _listed(data, "ip_sans")]
         return names
 
     def _take_subject(self, role: Record, subject: x509.Name) -> None:
-        values = [(one.oid, str(one.value)) for one in subject]
+        values = [(attribute.oid, str(attribute.value)) for attribute in subject]
         last = dict(values)
         if role["use_csr_common_name"]:
             self.common = last.get(NameOID.COMMON_NAME) or self.common
         if not self.serial and role.get("serial_number_source") != "json":
             self.serial = last.get(NameOID.SERIAL_NUMBER, "")
-        self.user_ids = self.user_ids or _bounded([value for oid, value in values if oid == NameOID.USER_ID], "csr")
+        if not self.user_ids:
+            user_ids = [value for oid, value in values if oid == NameOID.USER_ID]
+            self.user_ids = _bounded(user_ids, "csr")
 
     def _take_alternatives(self, csr: Csr) -> None:
-        self.dns, self.emails, self.uris, addresses = (
-            _bounded([str(name.value) for name in csr.alternative(kind)], "csr", ascii_only=True)
-            for kind in (x509.DNSName, x509.RFC822Name, x509.UniformResourceIdentifier, x509.IPAddress)
-        )
+        def names_of(kind: type[x509.GeneralName]) -> list[str]:
+            values = [str(name.value) for name in csr.alternative(kind)]
+            return _bounded(values, "csr", ascii_only=True)
+
+        self.dns = names_of(x509.DNSName)
+        self.emails = names_of(x509.RFC822Name)
+        self.uris = names_of(x509.UniformResourceIdentifier)
+        addresses = names_of(x509.IPAddress)
         with reading("csr", "single IP addresses, and other names in UTF-8"):
             self.addresses = [_address(text) for text in addresses]
             for name in csr.alternative(x509.OtherName):
@@ -135,31 +150,31 @@ class Names:
         host = to_ascii(name)
         if not host:
             raise ApiError(400, f"invalid {field}: a name has at most 253 characters, and 1 to 63 between two dots")
-        if is_host := HOSTNAME.fullmatch(host):
-            self.dns.append(host)
-        return bool(is_host)
+        if not HOSTNAME.fullmatch(host):
+            return False
+        self.dns.append(host)
+        return True
 
     def subject(self, role: Record) -> x509.Name:
         """Return the subject, with the order and the string types that OpenBao uses."""
         parts = [(oid, role[name]) for name, oid in SUBJECT.items() if role[name]]
         parts += [(NameOID.COMMON_NAME, [self.common]), (NameOID.SERIAL_NUMBER, [self.serial])]
-        parts += [(NameOID.USER_ID, [one]) for one in self.user_ids]
+        parts += [(NameOID.USER_ID, [user_id]) for user_id in self.user_ids]
         return x509.Name([_attributes(oid, values) for oid, values in parts if any(values)])
 
     def alternatives(self) -> list[x509.GeneralName]:
         """Return the subject alternative names. Host names keep their order."""
         with reading("common_name or alt_names", "email addresses such as ada@example.com"):
             emails = [x509.RFC822Name(name) for name in sorted(set(self.emails))]
-        return [
-            *(
-                x509.OtherName(x509.ObjectIdentifier(oid), encoding.element(encoding.UTF8, value.encode()))
-                for oid, value in self.others
-            ),
-            *map(x509.DNSName, filter(None, dict.fromkeys(self.dns))),
-            *emails,
-            *map(x509.IPAddress, self.addresses),
-            *map(x509.UniformResourceIdentifier, self.uris),
-        ]
+        alternatives: list[x509.GeneralName] = []
+        for oid, value in self.others:
+            der = encoding.element(encoding.UTF8, value.encode())
+            alternatives.append(x509.OtherName(x509.ObjectIdentifier(oid), der))
+        alternatives += [x509.DNSName(host) for host in dict.fromkeys(self.dns) if host]
+        alternatives += emails
+        alternatives += [x509.IPAddress(address) for address in self.addresses]
+        alternatives += [x509.UniformResourceIdentifier(uri) for uri in self.uris]
+        return alternatives
 
 
 def to_ascii(name: str) -> str:
@@ -169,17 +184,28 @@ def to_ascii(name: str) -> str:
     labels = name.removesuffix(".").split(".")
     if len(name) > _MAX_DNS_CHARS + 1 or max(map(len, labels)) > _MAX_LABEL_CHARS:
         return ""
-    labels = [label if label.isascii() else "xn--" + label.encode("punycode").decode() for label in labels]
-    fits = all(0 < len(label) <= _MAX_LABEL_CHARS for label in labels) and len(".".join(labels)) <= _MAX_DNS_CHARS
-    return ".".join(labels) + "." * name.endswith(".") if fits else ""
+    labels = [_ascii_label(label) for label in labels]
+    if not all(0 < len(label) <= _MAX_LABEL_CHARS for label in labels):
+        return ""
+    ascii_name = ".".join(labels)
+    if len(ascii_name) > _MAX_DNS_CHARS:
+        return ""
+    return ascii_name + "." if name.endswith(".") else ascii_name
+
+
+def _ascii_label(label: str) -> str:
+    if label.isascii():
+        return label
+    return "xn--" + label.encode("punycode").decode()
 
 
 def other_name(text: str, field: str) -> tuple[str, str]:
     """Return the OID and the value of `OID;UTF8:value`. Raises ApiError 400."""
     with reading(field, "names such as 1.3.6.1.4.1.311.20.2.3;UTF8:ada@example.com"):
-        if not (found := _OTHER.fullmatch(text)):
+        match = _OTHER.fullmatch(text)
+        if not match:
             raise ValueError
-        return x509.ObjectIdentifier(found[1]).dotted_string, found[2]
+        return x509.ObjectIdentifier(match[1]).dotted_string, match[2]
 
 
 def checked_name(name: x509.Name, field: str) -> x509.Name:
@@ -205,16 +231,19 @@ def _address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
 
 
 def _attributes(oid: x509.ObjectIdentifier, values: Iterable[str]) -> x509.RelativeDistinguishedName:
-    kinds = {
-        one: _ASN1Type.PrintableString if _PRINTABLE.fullmatch(one) else _ASN1Type.UTF8String for one in values if one
-    }
-    return x509.RelativeDistinguishedName(x509.NameAttribute(oid, one, kinds[one], _validate=False) for one in kinds)
+    attributes = []
+    for value in dict.fromkeys(values):
+        if value:
+            string_type = _ASN1Type.PrintableString if _PRINTABLE.fullmatch(value) else _ASN1Type.UTF8String
+            attributes.append(x509.NameAttribute(oid, value, string_type, _validate=False))
+    return x509.RelativeDistinguishedName(attributes)
 
 
 def _listed(data: Mapping[str, Any], field: str, *, ascii_only: bool = False) -> list[str]:
-    return (
-        _bounded([name for name in texts(data, field) if name], field, ascii_only=ascii_only) if field in data else []
-    )
+    if field not in data:
+        return []
+    names = [name for name in texts(data, field) if name]
+    return _bounded(names, field, ascii_only=ascii_only)
 
 
 def _bounded(names: list[str], field: str, *, ascii_only: bool = False) -> list[str]:

@@ -33,9 +33,10 @@ _SETTINGS = (*SUBJECT, *SIGNATURE, "not_before_duration")
 
 def _draft(data: Mapping[str, Any], csr: Csr | None = None) -> tuple[Role, Draft]:
     settings = {name: data[name] for name in _SETTINGS if name in data}
-    role = Role.unrestricted(
-        {"key_usage": [], **settings, "use_csr_common_name": not data.get("common_name"), "use_csr_sans": False}
-    )
+    settings.setdefault("key_usage", [])
+    settings["use_csr_common_name"] = not data.get("common_name")
+    settings["use_csr_sans"] = False
+    role = Role.unrestricted(settings)
     return role, Draft(role, Names.requested(role.values, data, csr))
 
 
@@ -43,29 +44,38 @@ def _make_ca(draft: Draft, data: Mapping[str, Any], parent: Issuer | None) -> No
     if not draft.subject.rdns:
         raise ApiError(400, "the common_name field is required, because a CA needs a subject")
     constraints = extension(parent.certificate, x509.BasicConstraints) if parent else None
-    length = fields.integer(data, "max_path_length", -1) if data.get("max_path_length") is not None else -1
+    length = -1
+    if data.get("max_path_length") is not None:
+        length = fields.integer(data, "max_path_length", -1)
     if constraints is not None and constraints.path_length is not None:
         if not constraints.path_length:
             raise ApiError(400, "the issuer's max_path_length is 0, so it cannot sign another CA")
-        length = length if 0 <= length < constraints.path_length else constraints.path_length - 1
-    asked = draft.extensions.get(x509.KeyUsage.oid)
-    usages = ["digitalsignature"] if asked and getattr(asked.value, "digital_signature", False) else []
-    draft.add(extensions.key_usage({"certsign", "crlsign", *usages}))
-    draft.add([(x509.BasicConstraints(ca=True, path_length=length if length >= 0 else None), True)])
+        if not 0 <= length < constraints.path_length:
+            length = constraints.path_length - 1
+    requested_usage = draft.extensions.get(x509.KeyUsage.oid)
+    usages = {"certsign", "crlsign"}
+    if requested_usage and getattr(requested_usage.value, "digital_signature", False):
+        usages.add("digitalsignature")
+    draft.add(extensions.key_usage(usages))
+    path_length = length if length >= 0 else None
+    draft.add([(x509.BasicConstraints(ca=True, path_length=path_length), True)])
     draft.add(extensions.name_constraints(data))
 
 
 async def _key(store: Store, request: MountRequest) -> tuple[PrivateKey, PrivateKey | None]:
     """Return the key that the path's type asks for, and the same again if the response may have it."""
-    kind, data = request.params.get("type", "existing"), request.data
+    kind = request.params.get("type", "existing")
+    data = request.data
     if kind == "existing":
-        return (await store.authority()).key(fields.string(data, "key_ref") or "default").private, None
+        authority = await store.authority()
+        reference = fields.string(data, "key_ref") or "default"
+        return authority.key(reference).private, None
     if kind not in ("internal", "exported"):
         raise ApiError(400, "invalid type: the path must end in internal, exported or existing")
-    key = await asymmetric.generate(
-        fields.string(data, "key_type") or "rsa", fields.natural(data, "key_bits"), request.sender.gone
-    )
-    return key, key if kind == "exported" else None
+    key_type = fields.string(data, "key_type") or "rsa"
+    key = await asymmetric.generate(key_type, fields.natural(data, "key_bits"), request.sender.gone)
+    exported = key if kind == "exported" else None
+    return key, exported
 
 
 def _add_key(private: PrivateKey, data: Mapping[str, Any], authority: Authority) -> Record:
@@ -76,8 +86,10 @@ def _add_key(private: PrivateKey, data: Mapping[str, Any], authority: Authority)
 
 
 async def _generate_root(store: Store, request: MountRequest) -> Response:
-    data, identifier = request.data, str(uuid.uuid4())
-    output, (role, draft) = Output.of(data), _draft(data)
+    data = request.data
+    identifier = str(uuid.uuid4())
+    output = Output.of(data)
+    role, draft = _draft(data)
     _make_ca(draft, data, None)
     draft.add(await store.locations({"id": identifier}))
     valid = rules.validity(role.values, data, store.limits, int(time.time()))
@@ -85,20 +97,23 @@ async def _generate_root(store: Store, request: MountRequest) -> Response:
     certificate = await draft.sign(key.public_key(), valid, None, key)
 
     def add(authority: Authority) -> Record:
-        found, name = _add_key(key, data, authority), fields.string(data, "issuer_name")
-        if request.path.startswith("root/rotate") and all(
-            one.record["name"] != "next" for one in authority.issuers.values()
-        ):
-            name = name or "next"
-        authority.rename(authority.add_issuer(certificate, identifier)[0], name)
-        return {**found, "issuer_id": identifier, "issuer_name": name}
+        key_fields = _add_key(key, data, authority)
+        name = fields.string(data, "issuer_name")
+        if not name and request.path.startswith("root/rotate"):
+            taken_names = {other.record["name"] for other in authority.issuers.values()}
+            if "next" not in taken_names:
+                name = "next"
+        issuer, _ = authority.add_issuer(certificate, identifier)
+        authority.rename(issuer, name)
+        return {**key_fields, "issuer_id": identifier, "issuer_name": name}
 
     names = await store.change(add, stored_certificate(certificate))
     return Response(output.issued(certificate, exported, ()) | names, warnings=valid.warnings or None)
 
 
 async def _generate_csr(store: Store, request: MountRequest) -> Response:
-    output, (_, draft) = Output.of(request.data), _draft(request.data)
+    output = Output.of(request.data)
+    _, draft = _draft(request.data)
     if fields.boolean(request.data, "add_basic_constraints"):
         draft.add([(x509.BasicConstraints(ca=True, path_length=None), True)])
     key, exported = await _key(store, request)
@@ -108,35 +123,38 @@ async def _generate_csr(store: Store, request: MountRequest) -> Response:
 
 
 async def _sign_intermediate(store: Store, request: MountRequest) -> Response:
-    data, csr = request.data, Csr.parse(fields.string(request.data, "csr"))
+    data = request.data
+    csr = Csr.parse(fields.string(request.data, "csr"))
     reference = request.params.get("issuer_ref") or fields.string(data, "issuer_ref") or "default"
     issuer, key = (await store.authority()).signer(reference)
-    output, (role, draft) = Output.of(data), _draft(data, csr)
+    output = Output.of(data)
+    role, draft = _draft(data, csr)
     draft.add(await store.locations(issuer.record))
     if fields.boolean(data, "use_csr_values"):
         draft.copy(csr)
     _make_ca(draft, data, issuer)
     if identifier := fields.string(data, "skid"):
         with asymmetric.reading("skid", "hexadecimal digits"):
-            draft.add([(x509.SubjectKeyIdentifier(bytes.fromhex(identifier.replace(":", "").replace("-", ""))), False)])
+            digest = bytes.fromhex(identifier.replace(":", "").replace("-", ""))
+            draft.add([(x509.SubjectKeyIdentifier(digest), False)])
     enforces = issuer.behavior == "always_enforce_err" or fields.boolean(data, "enforce_leaf_not_after_behavior")
-    valid = rules.validity(
-        role.values, data, store.limits, int(time.time()), issuer.end, issuer.behavior if enforces else "permit"
-    )
+    behavior = issuer.behavior if enforces else "permit"
+    valid = rules.validity(role.values, data, store.limits, int(time.time()), issuer.end, behavior)
     if valid.end > issuer.end:
         valid.warnings.append(
             "This CA expires after its issuer. Its certificates stop verifying when the issuer expires."
         )
     certificate = await draft.sign(csr.key, valid, issuer, key)
     await store.view.transaction({}, stored_certificate(certificate))
-    chain = [output.one(one) for one in (certificate.public_bytes(Encoding.PEM).decode(), *issuer.chain)]
-    return Response(
-        output.issued(certificate, None, issuer.chain) | {"ca_chain": chain}, warnings=valid.warnings or None
-    )
+    chain = [certificate.public_bytes(Encoding.PEM).decode(), *issuer.chain]
+    body = output.issued(certificate, None, issuer.chain)
+    body["ca_chain"] = [output.encode(pem) for pem in chain]
+    return Response(body, warnings=valid.warnings or None)
 
 
 async def _bundle(data: Mapping[str, Any], field: str) -> tuple[list[x509.Certificate], list[PrivateKey]]:
-    certificates, keys = [], []
+    certificates = []
+    keys = []
     for label, der in encoding.pem_blocks(fields.string(data, field), field, encoding.MAX_IMPORT_BYTES):
         await asyncio.sleep(0)
         if label.endswith("PRIVATE KEY"):
@@ -155,17 +173,16 @@ async def _import(store: Store, request: MountRequest) -> Response:
         raise ApiError(400, f"invalid {field}: this path takes no private key; use issuers/import/bundle")
 
     def add(authority: Authority) -> Response:
-        added = [authority.add_key(key) for key in keys], [authority.add_issuer(one) for one in certificates]
-        found: Record = {
-            f"{state}_{kind}": [one.record["id"] for one, is_new in entries if is_new == (state == "imported")] or None
-            for kind, entries in (("keys", added[0]), ("issuers", added[1]))
-            for state in ("imported", "existing")
-        }
-        found["mapping"] = {one.record["id"]: one.record["key_id"] for one, _ in added[1]}
-        is_idle = certificates and not any(found["mapping"].values())
-        return Response(
-            found, warnings=["This mount has no key for these issuers, so they cannot sign."] if is_idle else None
-        )
+        added_keys = [authority.add_key(key) for key in keys]
+        added_issuers = [authority.add_issuer(certificate) for certificate in certificates]
+        body: Record = {}
+        for kind, entries in (("keys", added_keys), ("issuers", added_issuers)):
+            body[f"imported_{kind}"] = [entry.record["id"] for entry, is_new in entries if is_new] or None
+            body[f"existing_{kind}"] = [entry.record["id"] for entry, is_new in entries if not is_new] or None
+        body["mapping"] = {issuer.record["id"]: issuer.record["key_id"] for issuer, _ in added_issuers}
+        if certificates and not any(body["mapping"].values()):
+            return Response(body, warnings=["This mount has no key for these issuers, so they cannot sign."])
+        return Response(body)
 
     return await store.change(add)
 
@@ -177,10 +194,13 @@ async def _new_key(store: Store, request: MountRequest) -> Response:
         certificates, keys = await _bundle(request.data, "pem_bundle")
         if certificates or len(keys) != 1:
             raise ApiError(400, "invalid pem_bundle: expected one private key")
-        key, exported = keys[0], None
-    found = await store.change(partial(_add_key, key, request.data))
-    found["key_type"] = asymmetric.describe(key.public_key())[0]
-    return Response(found | ({"private_key": asymmetric.private_bytes(key).decode().strip()} if exported else {}))
+        key = keys[0]
+        exported = None
+    body = await store.change(partial(_add_key, key, request.data))
+    body["key_type"] = asymmetric.describe(key.public_key())[0]
+    if exported:
+        body["private_key"] = asymmetric.private_bytes(key).decode().strip()
+    return Response(body)
 
 
 def _routes(paths: str, handler: Handler, summary: str, *parameters: Parameter) -> list[MountRoute]:

@@ -24,7 +24,8 @@ from holdfast.storage.types import ABSENT
 
 async def _list(store: Store, request: MountRequest) -> Response:
     after, limit = page_bounds(request.data)
-    serials = await store.view.list(REVOKED if "revoked" in request.path else CERTS, after.replace(":", "-"), limit)
+    prefix = REVOKED if "revoked" in request.path else CERTS
+    serials = await store.view.list(prefix, after.replace(":", "-"), limit)
     with TimeSlicer() as rest:
         for index, serial in enumerate(serials):
             serials[index] = serial.replace("-", ":")
@@ -34,38 +35,47 @@ async def _list(store: Store, request: MountRequest) -> Response:
 
 async def _named(store: Store, request: MountRequest) -> tuple[x509.Certificate, bool]:
     """Return the certificate that a request names or has, and whether it is stored."""
-    serial, text = fields.string(request.data, "serial_number"), fields.string(request.data, "certificate")
+    serial = fields.string(request.data, "serial_number")
+    text = fields.string(request.data, "certificate")
     if bool(serial) == bool(text):
         raise ApiError(400, "give either serial_number or certificate")
-    given = None
+    submitted = None
     if text:
         with asymmetric.reading("certificate", "a certificate in PEM"):
             der = first_public_block(text, "certificate")
             refuse_pkcs7(der, "certificate")
-            given = x509.load_der_x509_certificate(der)
-            serial = serial_text(given.serial_number)
+            submitted = x509.load_der_x509_certificate(der)
+            serial = serial_text(submitted.serial_number)
     if not serial_key(serial):
         raise ApiError(400, "invalid serial_number: expected pairs of hexadecimal digits, such as 3f:a0:5c")
     item = await store.view.get(CERTS + serial_key(serial))
     if item is None:
-        if given is None:
+        if submitted is None:
             raise ApiError(
                 400, f"certificate with serial {serial} not found. With no_store, send the certificate itself"
             )
-        return given, False
+        return submitted, False
     stored = x509.load_der_x509_certificate(item.value)
-    if given not in (None, stored):
+    if submitted not in (None, stored):
         raise ApiError(400, "invalid certificate: another one with its serial number is stored")
     return stored, True
 
 
 async def _revoke(store: Store, request: MountRequest) -> Response:
-    (certificate, is_stored), issuers = await _named(store, request), (await store.authority()).issuers
-    signer = next((name for name, issuer in issuers.items() if issuer.has_signed(certificate)), "")
+    certificate, is_stored = await _named(store, request)
+    issuers = (await store.authority()).issuers
+    signer = ""
+    for issuer_id, issuer in issuers.items():
+        if issuer.has_signed(certificate):
+            signer = issuer_id
+            break
     if not signer and not is_stored:
         raise ApiError(400, "invalid certificate: no issuer of this mount has signed it")
-    if own := next((name for name, issuer in issuers.items() if issuer.certificate == certificate), ""):
-        raise ApiError(400, f"adding issuer (id: {own}) to its own CRL is not allowed; use issuer/{own}/revoke")
+    for issuer_id, issuer in issuers.items():
+        if issuer.certificate == certificate:
+            raise ApiError(
+                400, f"adding issuer (id: {issuer_id}) to its own CRL is not allowed; use issuer/{issuer_id}/revoke"
+            )
     if request.path == "revoke-with-key":
         with asymmetric.reading("private_key", "the certificate's private key in PEM"):
             private = asymmetric.load_private(fields.string(request.data, "private_key"))
@@ -75,15 +85,17 @@ async def _revoke(store: Store, request: MountRequest) -> Response:
     key = REVOKED + serial_text(certificate.serial_number, "-")
 
     async def attempt() -> Response:
-        (record, _), now = await load(store.view, key), time.time()
+        record, _ = await load(store.view, key)
+        now = time.time()
         if record is None:
             config = await store.settings(schemas.CRL_KEY, schemas.CRL)
             if certificate.not_valid_after_utc.timestamp() < now and not config["allow_expired_cert_revocation"]:
                 return Response(warnings=["The certificate has already expired, so it is not added to the CRL."])
             record = crl.revocation(certificate, signer, now)
-            await store.publish(
-                {key: ABSENT}, {key: encode(record), **({} if is_stored else stored_certificate(certificate))}
-            )
+            puts = {key: encode(record)}
+            if not is_stored:
+                puts |= stored_certificate(certificate)
+            await store.publish({key: ABSENT}, puts)
         times = {
             "revocation_time": record["revocation_time"],
             "revocation_time_rfc3339": record.get("revocation_time_utc"),
@@ -99,10 +111,13 @@ async def _rotate(store: Store, _: MountRequest) -> Response:
     return Response({"success": True})
 
 
+def _normalized_serial(text: str) -> str:
+    """Return the one spelling of a serial number that policies compare. Any other text stays as it is."""
+    return serial_key(text).replace("-", ":") or text
+
+
 _NAMED = (
-    Parameter(
-        "serial_number", help="The serial number.", normalize=lambda text: serial_key(text).replace("-", ":") or text
-    ),
+    Parameter("serial_number", help="The serial number.", normalize=_normalized_serial),
     Parameter("certificate", help="The certificate in PEM, if it is not stored.", longest=MAX_COLLECTION_CHARS),
 )
 ROUTES = (

@@ -21,8 +21,13 @@ from holdfast.framework.schema import Field, Schema, flag, number, period, text,
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
-ROLE_PREFIX, CERTS, REVOKED = "role/", "certs/", "revoked/"
-URLS_KEY, CLUSTER_KEY, CRL_KEY, TIDY_KEY = "urls", "config/cluster", "config/crl", "config/auto-tidy"
+ROLE_PREFIX = "role/"
+CERTS = "certs/"
+REVOKED = "revoked/"
+URLS_KEY = "urls"
+CLUSTER_KEY = "config/cluster"
+CRL_KEY = "config/crl"
+TIDY_KEY = "config/auto-tidy"
 NO_OCSP = "holdfast has no OCSP responder; use CRLs"
 NO_DELTA = "holdfast has no delta CRLs, because the complete CRL is always current"
 _URL = re.compile(r"([a-z][a-z0-9+.-]*://|\{\{cluster_(aia_)?path\}\})[!-~]*", re.IGNORECASE | re.ASCII)
@@ -33,27 +38,37 @@ _HOUR = 3600
 
 def _networks(data: Mapping[str, Any], name: str) -> list[Record]:
     with reading(name, "networks such as 10.0.0.0/8"):
-        found = [ipaddress.ip_network(one, strict=False) for one in texts(data, name)]
-    return [{"IP": str(one.network_address), "Mask": base64.b64encode(one.netmask.packed).decode()} for one in found]
+        networks = [ipaddress.ip_network(cidr, strict=False) for cidr in texts(data, name)]
+    records = []
+    for network in networks:
+        mask = base64.b64encode(network.netmask.packed).decode()
+        records.append({"IP": str(network.network_address), "Mask": mask})
+    return records
 
 
-def _shown_networks(stored: list[Record] | None) -> list[str]:
-    return [f"{one['IP']}/{int.from_bytes(base64.b64decode(one['Mask'])).bit_count()}" for one in stored or ()]
+def _format_networks(stored: list[Record] | None) -> list[str]:
+    cidrs = []
+    for network in stored or ():
+        mask = int.from_bytes(base64.b64decode(network["Mask"]))
+        cidrs.append(f"{network['IP']}/{mask.bit_count()}")
+    return cidrs
 
 
 def _policies(data: Mapping[str, Any], name: str) -> list[str]:
     if not (isinstance(data[name], str) and data[name].lstrip().startswith("[")):
         return texts(data, name)
+    policies = []
     with reading(name, "OIDs, or a JSON list of objects with oid, cps and notice"):
-        found = [{key: one[key] for key in ("oid", "cps", "notice") if key in one} for one in json.loads(data[name])]
-    return [json.dumps(one, separators=(",", ":")) for one in found]
+        for policy in json.loads(data[name]):
+            policies.append({key: policy[key] for key in ("oid", "cps", "notice") if key in policy})
+    return [json.dumps(policy, separators=(",", ":")) for policy in policies]
 
 
 def _urls(data: Mapping[str, Any], name: str) -> list[str]:
-    found = [url for url in texts(data, name) if url]
-    if not all(map(_URL.fullmatch, found)):
+    urls = [url for url in texts(data, name) if url]
+    if not all(map(_URL.fullmatch, urls)):
         raise ApiError(400, f"invalid {name}: expected addresses such as http://pki.example.com/v1/pki/crl")
-    return found
+    return urls
 
 
 def _duration_text(name: str, about: str, default: str) -> Field:
@@ -65,9 +80,14 @@ def _duration_text(name: str, about: str, default: str) -> Field:
     return text(name, about, default, parse=parse, show=lambda value: value or default)
 
 
-def _caseless(name: str, about: str, *default: str, **more: Any) -> Field:
-    field = words(name, about, *default, **more)
+def _caseless(name: str, about: str, *default: str, **options: Any) -> Field:
+    field = words(name, about, *default, **options)
     return replace(field, parameter=replace(field.parameter, normalize=str.lower))
+
+
+def _subject_field(name: str) -> Field:
+    stored_name = f"{name}_list" if name in ("ou", "organization") else ""
+    return words(name, "A part of the subject.", key=stored_name)
 
 
 ROLE = Schema(
@@ -86,7 +106,7 @@ ROLE = Schema(
     flag("allow_any_name", "Allow every host name and email address."),
     flag("enforce_hostnames", "Allow only valid host names.", True),
     flag("allow_ip_sans", "Allow IP addresses.", True),
-    words("allowed_ip_sans_cidr", "The only networks for IP addresses.", parse=_networks, show=_shown_networks),
+    words("allowed_ip_sans_cidr", "The only networks for IP addresses.", parse=_networks, show=_format_networks),
     words("allowed_uri_sans", "The allowed URIs, with *."),
     flag("allowed_uri_sans_template", "Fill in identity templates in allowed_uri_sans."),
     words("allowed_other_sans", "The allowed other names, as OID;UTF8:pattern, or only *."),
@@ -102,10 +122,7 @@ ROLE = Schema(
     ),
     flag("use_csr_common_name", "Take the common name from the CSR.", True),
     flag("use_csr_sans", "Take the other names from the CSR.", True),
-    *(
-        words(name, "A part of the subject.", key=f"{name}_list" if name in ("ou", "organization") else "")
-        for name in SUBJECT
-    ),
+    *(_subject_field(name) for name in SUBJECT),
     text("key_type", "rsa, ec, ed25519 or any.", choices=("rsa", "ec", "ed25519", "any")),
     number("key_bits", "The size of a new key, and the least size of a CSR's."),
     number("signature_bits", "The size of the hash: 256, 384 or 512."),
@@ -198,13 +215,18 @@ class Role:
             raise ApiError(400, '"ttl" value must be less than "max_ttl" value')
         if values["cn_validations"] != ["disabled"] and not set(values["cn_validations"]) <= set(_CN_KINDS):
             raise ApiError(400, "invalid cn_validations: it must be email, hostname, both, or disabled")
-        for name in ("not_before", "not_after", "not_after_bound"):
-            if values[name] and not (name == "not_after_bound" and values[name] in NAMED_BOUNDS):
+        for name in ("not_before", "not_after"):
+            if values[name]:
                 parse_time(values[name], name)
-        for other in values["allowed_other_sans"] if values["allowed_other_sans"] != ["*"] else ():
-            other_name(other, "allowed_other_sans")
-        if crowded := [name for name in SUBJECT if len(values[name]) > MAX_SUBJECT_VALUES]:
-            raise ApiError(400, f"invalid {crowded[0]}: it has more than {MAX_SUBJECT_VALUES} values")
+        bound = values["not_after_bound"]
+        if bound and bound not in NAMED_BOUNDS:
+            parse_time(bound, "not_after_bound")
+        if values["allowed_other_sans"] != ["*"]:
+            for pattern in values["allowed_other_sans"]:
+                other_name(pattern, "allowed_other_sans")
+        for name in SUBJECT:
+            if len(values[name]) > MAX_SUBJECT_VALUES:
+                raise ApiError(400, f"invalid {name}: it has more than {MAX_SUBJECT_VALUES} values")
         self.extensions = list(extensions.of_role(values))
 
     @classmethod
@@ -212,6 +234,8 @@ class Role:
         """Return a role that allows all names, for a CA or for sign-verbatim. `settings` has further fields."""
         lists = ("allowed_uri_sans", "allowed_other_sans", "allowed_serial_numbers", "allowed_user_ids")
         flags = ("enforce_hostnames", "require_cn", *extensions.FLAGS)
-        record = ROLE.new() | {name: ["*"] for name in lists} | dict.fromkeys(flags, False)
+        record = ROLE.new() | dict.fromkeys(flags, False)
+        for name in lists:
+            record[name] = ["*"]
         ROLE.apply(record, {"allow_any_name": True, "cn_validations": "disabled", "key_type": "any", **settings})
         return cls(record)

@@ -35,13 +35,14 @@ def stored_certificate(certificate: x509.Certificate) -> dict[str, bytes]:
 
 async def signers(issuers: Mapping[str, Issuer], certificate: x509.Certificate) -> list[str]:
     """Return the IDs of the issuers that have signed a certificate, without blocking the event loop."""
-    found, wanted = [], certificate.issuer
+    signer_ids = []
+    issuer_name = certificate.issuer
     for name, issuer in sorted(issuers.items()):
-        if issuer.subject == wanted:
+        if issuer.subject == issuer_name:
             await asyncio.sleep(0)
             if issuer.has_signed(certificate):
-                found.append(name)
-    return found
+                signer_ids.append(name)
+    return signer_ids
 
 
 class Store(KeyEngine):
@@ -66,34 +67,42 @@ class Store(KeyEngine):
 
     async def authority(self) -> Authority:
         """Return the issuers and keys, which must not be changed."""
-        known = self._authority
-        if known is None or known[1] != await self.view.version(ISSUERS_KEY):
-            known = self._authority = await self._load_authority()
-        return known[0]
+        cached = self._authority
+        if cached is None or cached[1] != await self.view.version(ISSUERS_KEY):
+            cached = self._authority = await self._load_authority()
+        return cached[0]
 
     async def _load_authority(self) -> tuple[Authority, Version]:
         while True:
-            version, keys = await self.view.version(ISSUERS_KEY), [ISSUERS_KEY, KEYS_KEY]
+            version = await self.view.version(ISSUERS_KEY)
+            keys = [ISSUERS_KEY, KEYS_KEY]
             for prefix in (ISSUER_PREFIX, KEY_PREFIX):
                 keys += [prefix + name for name in await self.view.list(prefix)]
-            records = {key: record for key in keys if (record := (await load(self.view, key))[0])}
+            records = {}
+            for key in keys:
+                record, _ = await load(self.view, key)
+                if record:
+                    records[key] = record
             if version == await self.view.version(ISSUERS_KEY):
                 return Authority(records), version
 
-    async def change(self, change: Callable[[Authority], T], more: Mapping[str, bytes] = {}) -> T:
-        """Apply `change` to the issuers and keys, commit them with the entries `more`, and return its result."""
+    async def change(self, change: Callable[[Authority], T], extra_puts: Mapping[str, bytes] = {}) -> T:
+        """Apply `change` to the issuers and keys, commit them with `extra_puts`, and return its result."""
 
         async def attempt() -> T:
             authority, version = await self._load_authority()
             before = {key: encode(record) for key, record in authority.records().items()}
-            earlier, result = dict(authority.issuers), change(authority)
-            authority.link(
-                {name: await signers(authority.issuers, one.certificate) for name, one in authority.issuers.items()}
-            )
+            earlier_issuers = dict(authority.issuers)
+            result = change(authority)
+            parents = {}
+            for issuer_id, issuer in authority.issuers.items():
+                parents[issuer_id] = await signers(authority.issuers, issuer.certificate)
+            authority.link(parents)
             after = {key: encode(record) for key, record in authority.records().items()}
             puts = {key: value for key, value in after.items() if value != before.get(key) or key == ISSUERS_KEY}
-            puts |= await self._issuer_revocations(earlier | authority.issuers)
-            await self.publish({ISSUERS_KEY: version}, {**puts, **more}, before.keys() - after.keys())
+            puts |= await self._issuer_revocations(earlier_issuers | authority.issuers)
+            deletes = before.keys() - after.keys()
+            await self.publish({ISSUERS_KEY: version}, {**puts, **extra_puts}, deletes)
             self._authority = None
             return result
 
@@ -101,28 +110,32 @@ class Store(KeyEngine):
 
     async def _issuer_revocations(self, issuers: Mapping[str, Issuer]) -> dict[str, bytes]:
         """Return the missing entries that keep revoked issuers on their parents' CRLs after they are deleted."""
-        found = {}
+        puts = {}
         for name, issuer in issuers.items():
             key = REVOKED + serial_text(issuer.certificate.serial_number, "-")
             if not issuer.record.get("revoked") or await self.view.get(key):
                 continue
-            ((place, der),) = stored_certificate(issuer.certificate).items()
-            parents, stored = await signers(issuers, issuer.certificate), await self.view.get(place)
+            ((certificate_key, der),) = stored_certificate(issuer.certificate).items()
+            parents = await signers(issuers, issuer.certificate)
+            stored = await self.view.get(certificate_key)
+            if not parents or name in parents:
+                continue
             # Another CA may have given the same serial number to another certificate.
-            if parents and name not in parents and (stored is None or stored.value == der):
+            if stored is None or stored.value == der:
                 record = crl.revocation(issuer.certificate, parents[0], issuer.record["revocation_time"])
-                found.update({key: encode(record), place: der})
-        return found
+                puts.update({key: encode(record), certificate_key: der})
+        return puts
 
     async def publish(
         self, expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> None:
         """Commit a change together with a new edition of the CRLs. Call this within `exclusively`."""
-        (state, version), now = await load(self.view, crl.STATE_KEY), time.time()
-        state = crl.Edition.current(state, await self.settings(schemas.CRL_KEY, schemas.CRL), now).next_state(now)
-        await self.view.transaction(
-            {**expected, crl.STATE_KEY: version}, {**puts, crl.STATE_KEY: encode(state)}, deletes
-        )
+        state, version = await load(self.view, crl.STATE_KEY)
+        now = time.time()
+        config = await self.settings(schemas.CRL_KEY, schemas.CRL)
+        state = crl.Edition.current(state, config, now).next_state(now)
+        preconditions = {**expected, crl.STATE_KEY: version}
+        await self.view.transaction(preconditions, {**puts, crl.STATE_KEY: encode(state)}, deletes)
 
     async def store_settings(self, key: str, version: Version, record: Record) -> None:
         """Commit settings, which may change the CRLs."""
@@ -130,13 +143,16 @@ class Store(KeyEngine):
 
     async def locations(self, issuer: Record) -> list[extensions.Extension]:
         """Return the extensions with the addresses of an issuer, given its record. Its own replace the mount's."""
-        own = issuer.get("aia_uris") or {}
-        if own.get("issuing_certificates") or own.get("crl_distribution_points"):
-            urls = schemas.URLS.shown(own)
+        issuer_urls = issuer.get("aia_uris") or {}
+        if issuer_urls.get("issuing_certificates") or issuer_urls.get("crl_distribution_points"):
+            urls = schemas.URLS.shown(issuer_urls)
         else:
             urls = await self.settings(schemas.URLS_KEY, schemas.URLS)
-        cluster = await self.settings(schemas.CLUSTER_KEY, schemas.CLUSTER) if urls["enable_templating"] else {}
-        values = {"issuer_id": issuer["id"], **{f"cluster_{name}": value for name, value in cluster.items()}}
+        values = {"issuer_id": issuer["id"]}
+        if urls["enable_templating"]:
+            cluster = await self.settings(schemas.CLUSTER_KEY, schemas.CLUSTER)
+            for name, value in cluster.items():
+                values[f"cluster_{name}"] = value
         return list(extensions.locations(urls, values))
 
     async def crl_of(self, reference: str) -> bytes:
@@ -144,31 +160,37 @@ class Store(KeyEngine):
         async with self._signing:
             # The state is read first, so that a CRL is never older than the edition under which it is cached.
             state, _ = await load(self.view, crl.STATE_KEY)
-            config, authority = await self.settings(schemas.CRL_KEY, schemas.CRL), await self.authority()
+            config = await self.settings(schemas.CRL_KEY, schemas.CRL)
+            authority = await self.authority()
             edition = crl.Edition.current(state, config, time.time())
             if edition != self._edition:
-                self._edition, self._crls = edition, {}
+                self._edition = edition
+                self._crls = {}
             issuer = crl.signer_for(authority, authority.issuer(reference))
             if issuer is None:
                 return b""
-            name, key = issuer.record["id"], authority.keys[issuer.record["key_id"]].private
+            name = issuer.record["id"]
+            key = authority.keys[issuer.record["key_id"]].private
             if name not in self._crls:
                 entries = [] if config["disable"] else await self._revocations(authority, issuer)
                 self._crls[name] = await asymmetric.using(key, lambda: crl.sign(issuer, key, edition, entries))
             return self._crls[name]
 
     async def _revocations(self, authority: Authority, issuer: Issuer) -> Collection[bytes]:
-        belongs, entries = crl.belongs_to(authority, issuer), {}
-        own = {entry.serial: entry.der for entry in crl.revoked_issuers(authority) if belongs(entry)}
+        belongs = crl.belongs_to(authority, issuer)
+        entries = {}
+        der_by_serial = {entry.serial: entry.der for entry in crl.revoked_issuers(authority) if belongs(entry)}
         with TimeSlicer() as rest:
             async for page in self.view.scan(REVOKED):
                 for key in page:
                     await rest()
-                    if key not in self._entries and (record := (await load(self.view, key))[0]):
-                        self._entries[key] = crl.Entry.of(record)
+                    if key not in self._entries:
+                        record, _ = await load(self.view, key)
+                        if record:
+                            self._entries[key] = crl.Entry.of(record)
                     if entry := self._entries.get(key):
                         entries[key] = entry
                         if belongs(entry):
-                            own[entry.serial] = entry.der
+                            der_by_serial[entry.serial] = entry.der
         self._entries = entries
-        return own.values()
+        return der_by_serial.values()

@@ -30,8 +30,11 @@ _TASKS = ("tidy_cert_store", "tidy_revoked_certs", "tidy_expired_issuers")
 
 async def run_if_due(store: Store) -> None:
     """Tidy with the settings of config/auto-tidy, if their interval has passed."""
-    settings, state = await store.settings(TIDY_KEY, AUTO_TIDY), store.tidy_status["state"]
-    wait = settings["interval_duration"] if state == "Finished" else min(settings["interval_duration"], _FIRST_RUN_S)
+    settings = await store.settings(TIDY_KEY, AUTO_TIDY)
+    state = store.tidy_status["state"]
+    wait = settings["interval_duration"]
+    if state != "Finished":
+        wait = min(wait, _FIRST_RUN_S)
     if settings["enabled"] and state != "Running" and clock.now() - store.tidied >= wait:
         store.tidied = clock.now()
         await _run(store, settings)
@@ -49,8 +52,9 @@ async def _run(store: Store, settings: Record) -> None:
     status.update(cert_store_deleted_count=0, revoked_cert_deleted_count=0, time_finished=None)
 
     def expired_issuers(authority: Authority) -> list[Issuer]:
-        others = (one for name, one in authority.issuers.items() if name != authority.issuer_config["default"])
-        return [one for one in others if one.end < now - settings["issuer_safety_buffer"]]
+        default_id = authority.issuer_config["default"]
+        cutoff = now - settings["issuer_safety_buffer"]
+        return [issuer for name, issuer in authority.issuers.items() if name != default_id and issuer.end < cutoff]
 
     def remove_issuers(authority: Authority) -> None:
         for issuer in expired_issuers(authority):
@@ -78,23 +82,23 @@ async def _run(store: Store, settings: Record) -> None:
 async def _expired(store: Store, prefix: str, before: float) -> AsyncIterator[list[str]]:
     """Yield batches of the keys whose certificates expired before a time. One that cannot be parsed is kept."""
     async for page in store.view.scan(prefix):
-        found = []
+        expired_keys = []
         with TimeSlicer() as rest:
             for key in page:
                 await rest()
-                if (item := await store.view.get(key)) is None:
+                item = await store.view.get(key)
+                if item is None:
                     continue
                 try:
-                    der = (
-                        item.value
-                        if prefix == CERTS
-                        else base64.b64decode(stored.decode(item.value)["certificate_bytes"])
-                    )
+                    if prefix == CERTS:
+                        der = item.value
+                    else:
+                        der = base64.b64decode(stored.decode(item.value)["certificate_bytes"])
                     if x509.load_der_x509_certificate(der).not_valid_after_utc.timestamp() < before:
-                        found.append(key)
+                        expired_keys.append(key)
                 except (ValueError, x509.InvalidVersion):
                     continue
-        for batch in batches(found):
+        for batch in batches(expired_keys):
             yield batch
 
 

@@ -30,7 +30,9 @@ _OTHER_FORMS = {
 KEY_TYPES = {
     "ssh-rsa": ("rsa", 0),
     "ssh-ed25519": ("ed25519", 0),
-    **{f"ecdsa-sha2-nistp{bits}": ("ec", bits) for bits in (256, 384, 521)},
+    "ecdsa-sha2-nistp256": ("ec", 256),
+    "ecdsa-sha2-nistp384": ("ec", 384),
+    "ecdsa-sha2-nistp521": ("ec", 521),
 }
 CERTIFICATE_TYPES = {"user": 1, "host": 2}
 _CURVE_HASHES = {256: hashes.SHA256(), 384: hashes.SHA384(), 521: hashes.SHA512()}
@@ -60,14 +62,17 @@ class SshKey:
                 command = f"ssh-keygen -i -m {option} -f FILE"
                 raise ApiError(400, f"invalid public_key: it is in {form} form; convert it with {command}")
         with reading("public_key", "an RSA, ECDSA or Ed25519 key as in a .pub file"):
-            encoded = text.split(None, 2)[:2][-1]
+            words = text.split(None, 2)
+            encoded = words[1] if len(words) > 1 else words[0]
             blob = base64.b64decode(encoded, validate=True)
-            name = blob[4 : 4 + int.from_bytes(blob[:4])].decode()
+            name_length = int.from_bytes(blob[:4])
+            name = blob[4 : 4 + name_length].decode()
             if name.startswith("sk-"):  # The library would load it as a plain key.
                 raise ApiError(400, "invalid public_key: hardware keys (sk-) are not supported")
             if name not in KEY_TYPES:
                 raise ValueError
-            return cls(checked_public(load_ssh_public_key(f"{name} {encoded}".encode()), "public_key"), name, blob)
+            key = load_ssh_public_key(f"{name} {encoded}".encode())
+            return cls(checked_public(key, "public_key"), name, blob)
 
     @property
     def line(self) -> str:
@@ -94,7 +99,8 @@ class Signer:
     """The key of a CA."""
 
     def __init__(self, key: PrivateKey) -> None:
-        self.key, self.public = key, SshKey.of(key.public_key())
+        self.key = key
+        self.public = SshKey.of(key.public_key())
 
     def sign(self, certificate: Certificate, algorithm: str) -> str:
         """Return the line of a certificate file. `algorithm` matters only for an RSA key."""
@@ -110,7 +116,8 @@ class Signer:
                 _strings(_pairs(certificate.options), _pairs(certificate.extensions), b"", self.public.blob),
             ]
         )
-        return f"{name} {base64.b64encode(body + _strings(self._signature(body, algorithm))).decode()}\n"
+        signed = body + _strings(self._signature(body, algorithm))
+        return f"{name} {base64.b64encode(signed).decode()}\n"
 
     def _signature(self, body: bytes, algorithm: str) -> bytes:
         key = self.key
@@ -119,7 +126,8 @@ class Signer:
             return _strings(f"rsa-sha2-{digest.digest_size * 8}", key.sign(body, padding.PKCS1v15(), digest))
         if isinstance(key, ec.EllipticCurvePrivateKey):
             numbers = decode_dss_signature(key.sign(body, ec.ECDSA(_CURVE_HASHES[key.key_size])))
-            return _strings(self.public.name, _strings(*(one.to_bytes(one.bit_length() // 8 + 1) for one in numbers)))
+            encoded = [number.to_bytes(number.bit_length() // 8 + 1) for number in numbers]
+            return _strings(self.public.name, _strings(*encoded))
         return _strings(self.public.name, key.sign(body))
 
 
@@ -132,4 +140,8 @@ def _strings(*values: str | bytes) -> bytes:
 
 
 def _pairs(options: Mapping[str, str]) -> bytes:
-    return b"".join([_strings(name, value and _strings(value)) for name, value in sorted(options.items())])
+    parts = []
+    for name, value in sorted(options.items()):
+        content = _strings(value) if value else value  # An empty value is not wrapped in a second string.
+        parts.append(_strings(name, content))
+    return b"".join(parts)

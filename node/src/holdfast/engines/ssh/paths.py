@@ -22,7 +22,8 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import ABSENT, PreconditionFailed
 
-PUBLIC_KEY, PRIVATE_KEY = "config/ca_public_key", "config/ca_private_key"
+PUBLIC_KEY = "config/ca_public_key"
+PRIVATE_KEY = "config/ca_private_key"
 _ROLE_VERSION = 3  # The layout of a role that both Vault and OpenBao read.
 _RSA_BITS = 4096
 _NO_CA = "keys haven't been configured yet; write to config/ca"
@@ -44,9 +45,13 @@ def signer_of(record: Record) -> Signer:
 
 
 async def _new_key(request: MountRequest) -> PrivateKey:
-    name, asked = fields.string(request.data, "key_type") or "rsa", fields.natural(request.data, "key_bits")
+    name = fields.string(request.data, "key_type") or "rsa"
+    requested_bits = fields.natural(request.data, "key_bits")
     kind, bits = KEY_TYPES.get(name, (name, 0))
-    return await asymmetric.generate(kind, bits or asked or (_RSA_BITS if kind == "rsa" else 0), request.sender.gone)
+    bits = bits or requested_bits
+    if not bits and kind == "rsa":
+        bits = _RSA_BITS
+    return await asymmetric.generate(kind, bits, request.sender.gone)
 
 
 def _private_text(key: PrivateKey) -> str:
@@ -69,9 +74,13 @@ class Ssh(KeyEngine):
         return Response({"public_key": record["key"]})
 
     async def _write_ca(self, request: MountRequest) -> Response:
-        public, private = fields.string(request.data, "public_key"), fields.string(request.data, "private_key")
-        generates = fields.boolean(request.data, "generate_signing_key", not (public or private))
-        if (public or private) if generates else not (public and private):
+        public = fields.string(request.data, "public_key")
+        private = fields.string(request.data, "private_key")
+        has_no_key = not public and not private
+        has_both_keys = bool(public and private)
+        generates = fields.boolean(request.data, "generate_signing_key", has_no_key)
+        is_consistent = has_no_key if generates else has_both_keys
+        if not is_consistent:
             raise ApiError(400, "either set generate_signing_key, or give both public_key and private_key")
         if await self.view.version(PRIVATE_KEY) != ABSENT:
             raise ApiError(400, _HAS_CA)
@@ -86,7 +95,8 @@ class Ssh(KeyEngine):
             if SshKey.parse(public).key != key.public_key():
                 raise ApiError(400, "public_key does not belong to private_key")
             line = SshKey.of(key.public_key()).line  # Hosts trust all that is published, so it must be this one key.
-            public = public if public.startswith(line.strip()) and public.strip().isprintable() else line
+            if not public.startswith(line.strip()) or not public.strip().isprintable():
+                public = line
         records = {PUBLIC_KEY: encode({"key": public}), PRIVATE_KEY: encode({"key": _private_text(key)})}
         try:
             await self.view.transaction({PRIVATE_KEY: ABSENT}, records)
@@ -98,8 +108,10 @@ class Ssh(KeyEngine):
         await self.delete({}, PUBLIC_KEY, PRIVATE_KEY)
 
     async def _list_roles(self, request: MountRequest) -> Response:
-        names = ((await list_page(self.view, ROLE_PREFIX, request.data)).data or {})["keys"]
-        return Response({"keys": names, "key_info": {name: {"key_type": "ca"} for name in names}})
+        page = await list_page(self.view, ROLE_PREFIX, request.data)
+        names = (page.data or {})["keys"]
+        key_info = {name: {"key_type": "ca"} for name in names}
+        return Response({"keys": names, "key_info": key_info})
 
     async def _read_role(self, request: MountRequest) -> Response | None:
         record, _ = await load(self.view, ROLE_PREFIX + request.params["role"])
@@ -118,7 +130,8 @@ class Ssh(KeyEngine):
         await self.delete({}, ROLE_PREFIX + request.params["role"])
 
     async def _sign(self, request: MountRequest) -> Response:
-        name, found = request.params["role"], {}
+        name = request.params["role"]
+        body = {}
         role = await self.cached(ROLE_PREFIX + name, roles.checked)
         if role is None:
             raise ApiError(400, f"unknown role: {name}")
@@ -126,15 +139,16 @@ class Ssh(KeyEngine):
         if request.path.startswith("issue/"):
             private = await _new_key(request)
             key = SshKey.of(private.public_key())
-            found = {"private_key": _private_text(private), "private_key_type": asymmetric.describe(key.key)[0]}
+            body = {"private_key": _private_text(private), "private_key_type": asymmetric.describe(key.key)[0]}
         else:
             key = SshKey.parse(fields.string(request.data, "public_key"))
-        certificate, signer = grant.certificate(key, int(time.time())), await self.cached(PRIVATE_KEY, signer_of)
+        certificate = grant.certificate(key, int(time.time()))
+        signer = await self.cached(PRIVATE_KEY, signer_of)
         if signer is None:
             raise ApiError(400, _NO_CA)
         signed = await asymmetric.using(signer.key, lambda: signer.sign(certificate, role["algorithm_signer"]))
-        found.update(serial_number=f"{certificate.serial:x}", signed_key=signed)
-        return Response(found, warnings=grant.warnings or None)
+        body.update(serial_number=f"{certificate.serial:x}", signed_key=signed)
+        return Response(body, warnings=grant.warnings or None)
 
     routes = Routes(
         MountRoute(

@@ -15,7 +15,8 @@ from holdfast.framework.schema import Schema, flag, number, period
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
-POLICY_PREFIX, ARCHIVE_PREFIX = "policy/", "archive/"
+POLICY_PREFIX = "policy/"
+ARCHIVE_PREFIX = "archive/"
 AT_CREATION = ("exportable", "allow_plaintext_backup", "auto_rotate_period")
 SETTINGS = Schema(
     number("min_decryption_version", "The oldest version that may decrypt and verify.", 1),
@@ -33,7 +34,10 @@ def problem(record: Mapping[str, Any]) -> str:
     """Return why holdfast cannot serve a key from OpenBao or Vault, or ""."""
     if record["type"] not in range(len(TYPES)):
         return "its type is not supported"
-    return next((f"{name.lower()} is not supported" for name in _UNSUPPORTED if record.get(name)), "")
+    for name in _UNSUPPORTED:
+        if record.get(name):
+            return f"{name.lower()} is not supported"
+    return ""
 
 
 def requested_type(data: Mapping[str, Any]) -> KeyType:
@@ -47,17 +51,24 @@ def requested_type(data: Mapping[str, Any]) -> KeyType:
     for kind in TYPES:
         if kind.name == name:
             return kind
-    raise ApiError(400, f"invalid type: it must be {', '.join(sorted(kind.name for kind in TYPES))}")
+    choices = ", ".join(sorted(kind.name for kind in TYPES))
+    raise ApiError(400, f"invalid type: it must be {choices}")
 
 
 class Key:
     """A key. To change it, give its `archive` too."""
 
     def __init__(self, record: Record, archive: Record | None = None) -> None:
-        self.record, self.kind = record, TYPES[int(record["type"])]
-        archived = enumerate((archive or {}).get("keys") or (), record.get("min_available_version", 0))
-        stored = dict(archived) | {int(name): one for name, one in record["keys"].items()}
-        self.versions = {at: Version(self.kind, at, one) for at, one in sorted(stored.items()) if 0 < at <= self.latest}
+        self.record = record
+        self.kind = TYPES[int(record["type"])]
+        archived = (archive or {}).get("keys") or ()
+        stored = dict(enumerate(archived, record.get("min_available_version", 0)))
+        for name, material in record["keys"].items():
+            stored[int(name)] = material
+        self.versions: dict[int, Version] = {}
+        for version_number, material in sorted(stored.items()):
+            if 0 < version_number <= self.latest:
+                self.versions[version_number] = Version(self.kind, version_number, material)
 
     @classmethod
     def new(cls, name: str, kind: KeyType, versions: Mapping[int, Record]) -> Key:
@@ -78,15 +89,21 @@ class Key:
     @property
     def usable(self) -> list[Version]:
         """Return the versions that may decrypt."""
-        return [one for at, one in self.versions.items() if at >= self.record["min_decryption_version"]]
+        versions = self.versions.values()
+        return [version for version in versions if version.number >= self.record["min_decryption_version"]]
 
     def records(self) -> tuple[Record, Record]:
         """Return the key's record and its archive. An archive that was never trimmed begins with an empty version 0."""
-        first, keys = self.record.get("min_available_version", 0), {str(one.number): one.record for one in self.usable}
-        archive = [self.versions[at].record if at else {} for at in range(first, self.latest + 1)]
-        return {**self.record, "keys": keys, "archive_version": self.latest, "archive_min_version": first}, {
-            "keys": archive
-        }
+        first = self.record.get("min_available_version", 0)
+        keys = {str(version.number): version.record for version in self.usable}
+        archived: list[Record] = []
+        for version_number in range(first, self.latest + 1):
+            if version_number == 0:
+                archived.append({})
+            else:
+                archived.append(self.versions[version_number].record)
+        policy = {**self.record, "keys": keys, "archive_version": self.latest, "archive_min_version": first}
+        return policy, {"keys": archived}
 
     def entries(self, name: str) -> dict[str, bytes]:
         """Return the key's storage entries."""
@@ -103,11 +120,11 @@ class Key:
 
     def for_writing(self, data: Mapping[str, Any]) -> Version:
         """Return the version that a request's `key_version` names, which is the newest by default."""
-        asked = fields.natural(data, "key_version") or self.latest
-        least = max(self.record["min_decryption_version"], self.record.get("min_encryption_version", 0))
-        if not least <= asked <= self.latest:
-            raise ApiError(400, f"invalid key_version: it must be from {least} to {self.latest}")
-        return self.versions[asked]
+        requested = fields.natural(data, "key_version") or self.latest
+        oldest = max(self.record["min_decryption_version"], self.record.get("min_encryption_version", 0))
+        if not oldest <= requested <= self.latest:
+            raise ApiError(400, f"invalid key_version: it must be from {oldest} to {self.latest}")
+        return self.versions[requested]
 
     def add(self, kind: KeyType, version: Record) -> None:
         """Add a version that was generated for a key of the type `kind`."""
@@ -122,10 +139,12 @@ class Key:
         lasting = {name: True for name in ("exportable", "allow_plaintext_backup") if record.get(name)}
         SETTINGS.apply(record, data)
         record.update(lasting, min_decryption_version=record["min_decryption_version"] or 1)
-        settings, oldest = SETTINGS.shown(record), min(self.versions)
+        settings = SETTINGS.shown(record)
+        oldest = min(self.versions)
         if not oldest <= settings["min_decryption_version"] <= self.latest:
             raise ApiError(400, f"invalid min_decryption_version: it must be from {oldest} to {self.latest}")
-        if not settings["min_decryption_version"] <= (settings["min_encryption_version"] or self.latest) <= self.latest:
+        oldest_for_encryption = settings["min_encryption_version"] or self.latest
+        if not settings["min_decryption_version"] <= oldest_for_encryption <= self.latest:
             raise ApiError(
                 400, f"invalid min_encryption_version: it must be 0, or from min_decryption_version to {self.latest}"
             )
@@ -145,14 +164,19 @@ class Key:
 
     def is_due(self, now: float) -> bool:
         """Return whether the key must be rotated by itself."""
-        every = SETTINGS.shown(self.record)["auto_rotate_period"]
-        return bool(every and now >= self.versions[self.latest].record["creation_time"] + every)
+        interval = SETTINGS.shown(self.record)["auto_rotate_period"]
+        if not interval:
+            return False
+        created = self.versions[self.latest].record["creation_time"]
+        return bool(now >= created + interval)
 
-    def shown(self) -> Record:
+    def describe(self) -> Record:
         """Return the fields of a read, except the versions."""
         return {
             **SETTINGS.shown(self.record),
-            **dict.fromkeys(("derived", "imported_key", "soft_deleted"), False),
+            "derived": False,
+            "imported_key": False,
+            "soft_deleted": False,
             "name": self.record["name"],
             "type": self.kind.name,
             "latest_version": self.latest,

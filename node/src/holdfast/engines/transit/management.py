@@ -36,7 +36,8 @@ async def find(engine: KeyEngine, name: str) -> Key | None:
 
 async def existing(engine: KeyEngine, name: str) -> Key:
     """Return a key for its use. Raises ApiError 400 if there is none."""
-    if (key := await find(engine, name)) is None:
+    key = await find(engine, name)
+    if key is None:
         raise ApiError(400, _NOT_FOUND)
     return key
 
@@ -44,7 +45,8 @@ async def existing(engine: KeyEngine, name: str) -> Key:
 async def generated(request: MountRequest) -> Key:
     """Return the key that a request asks for. It is not stored yet."""
     kind = keys.requested_type(request.data)
-    key = Key.new(request.params["name"], kind, {1: await versions.generate(kind, request.sender.gone)})
+    first_version = await versions.generate(kind, request.sender.gone)
+    key = Key.new(request.params["name"], kind, {1: first_version})
     key.configure(request.data)
     return key
 
@@ -85,32 +87,34 @@ async def rotate(engine: KeyEngine, name: str) -> Key:
     return await _change(engine, name, lambda key: key.add(kind, version))
 
 
-async def _by_number(listed: Iterable[Version], show: Callable[[Version], object]) -> Record:
-    found = {}
+async def _by_number(key_versions: Iterable[Version], show: Callable[[Version], object]) -> Record:
+    by_number = {}
     with TimeSlicer() as rest:
-        for version in listed:
-            found[str(version.number)] = show(version)
+        for version in key_versions:
+            by_number[str(version.number)] = show(version)
             await rest()
-    return found
+    return by_number
 
 
-async def _shown(key: Key, *warnings: str) -> Response:
-    return Response(
-        key.shown() | {"keys": await _by_number(key.usable, Version.shown)}, warnings=list(warnings) or None
-    )
+async def _key_response(key: Key, *warnings: str) -> Response:
+    body = key.describe()
+    body["keys"] = await _by_number(key.usable, Version.describe)
+    return Response(body, warnings=list(warnings) or None)
 
 
 async def _read(engine: KeyEngine, request: MountRequest) -> Response | None:
     key = await find(engine, request.params["name"])
-    return await _shown(key) if key else None
+    return await _key_response(key) if key else None
 
 
 async def _create(engine: KeyEngine, request: MountRequest) -> Response:
     name = request.params["name"]
     keys.requested_type(request.data)
-    if not await find(engine, name) and await add(engine, key := await generated(request)):
-        return await _shown(key)
-    return await _shown(await existing(engine, name), f"key {name} already existed")
+    if not await find(engine, name):
+        key = await generated(request)
+        if await add(engine, key):
+            return await _key_response(key)
+    return await _key_response(await existing(engine, name), f"key {name} already existed")
 
 
 async def _delete(engine: KeyEngine, request: MountRequest) -> None:
@@ -126,20 +130,24 @@ async def _delete(engine: KeyEngine, request: MountRequest) -> None:
 
 
 async def _rotate(engine: KeyEngine, request: MountRequest) -> Response:
-    return await _shown(await rotate(engine, request.params["name"]))
+    return await _key_response(await rotate(engine, request.params["name"]))
 
 
 async def _configure(engine: KeyEngine, request: MountRequest) -> Response:
-    return await _shown(await _change(engine, request.params["name"], lambda key: key.configure(request.data)))
+    changed = await _change(engine, request.params["name"], lambda key: key.configure(request.data))
+    return await _key_response(changed)
 
 
 async def _trim(engine: KeyEngine, request: MountRequest) -> Response:
     first = fields.natural(request.data, "min_available_version")
-    return await _shown(await _change(engine, request.params["name"], lambda key: key.trim(first)))
+    trimmed = await _change(engine, request.params["name"], lambda key: key.trim(first))
+    return await _key_response(trimmed)
 
 
 async def _export(engine: KeyEngine, request: MountRequest) -> Response | None:
-    key, use, asked = await find(engine, request.params["name"]), request.params["use"], request.params.get("version")
+    key = await find(engine, request.params["name"])
+    use = request.params["use"]
+    requested_version = request.params.get("version")
     if key is None:
         return None
     uses = {
@@ -149,21 +157,25 @@ async def _export(engine: KeyEngine, request: MountRequest) -> Response | None:
         "hmac-key": True,
     }
     if not uses.get(use):
-        raise ApiError(400, f"invalid export type: this key has {', '.join(name for name in uses if uses[name])}")
+        choices = ", ".join(name for name in uses if uses[name])
+        raise ApiError(400, f"invalid export type: this key has {choices}")
     if use != "public-key" and not key.record.get("exportable"):
         raise ApiError(400, "private key material is not exportable")
     if fields.string(request.data, "format"):
         raise ApiError(400, "format is not supported; leave it out")
-    wanted = str(key.latest) if asked == "latest" else asked and asked.removeprefix("v")
-    listed = [one for one in key.usable if wanted in (None, str(one.number))]
-    if not listed:
+    selected = key.usable
+    if requested_version is not None:
+        number = str(key.latest) if requested_version == "latest" else requested_version.removeprefix("v")
+        selected = [version for version in selected if str(version.number) == number]
+    if not selected:
         raise ApiError(400, "invalid version: it does not exist, or is below min_decryption_version")
-    found = await _by_number(listed, lambda version: version.exported(use))
-    return Response({"name": key.record["name"], "type": key.kind.name, "keys": found})
+    exported = await _by_number(selected, lambda version: version.exported(use))
+    return Response({"name": key.record["name"], "type": key.kind.name, "keys": exported})
 
 
 async def _backup(engine: KeyEngine, request: MountRequest) -> Response:
-    policy, archive = (await _with_archive(engine, request.params["name"]))[0].records()
+    key, _ = await _with_archive(engine, request.params["name"])
+    policy, archive = key.records()
     for setting, refused in (("exportable", "exporting"), ("allow_plaintext_backup", "plaintext backup")):
         if not policy.get(setting):  # Clients expect OpenBao's status.
             raise ApiError(500, f"{refused} is disallowed on the policy; set {setting} in the key's config")
@@ -187,36 +199,38 @@ async def _from_backup(backup: Record, name: str | None) -> Key:
     """Return the key in a backup, after checking each of its versions."""
     if problem := keys.problem(backup["policy"]):
         raise ApiError(400, f"invalid backup: {problem}")
-    if max(len((backup[part] or {}).get("keys") or ()) for part in ("policy", "archived_keys")) > _MAX_VERSIONS:
-        raise ValueError
-    given = Key(backup["policy"], backup["archived_keys"])
-    for version in given.versions.values():
+    for part in ("policy", "archived_keys"):
+        stored_versions = (backup[part] or {}).get("keys") or ()
+        if len(stored_versions) > _MAX_VERSIONS:
+            raise ValueError
+    original = Key(backup["policy"], backup["archived_keys"])
+    for version in original.versions.values():
         await asyncio.sleep(0)
-        if given.kind.signs:
+        if original.kind.signs:
             await asymmetric.check_private(version.private, "backup")
-        elif len(base64.b64decode(version.record["key"])) * 8 != given.kind.bits:
+        elif len(base64.b64decode(version.record["key"])) * 8 != original.kind.bits:
             raise ValueError
         version.exported("hmac-key")
         version.record["creation_time"] = int(datetime.fromisoformat(version.record["time"]).timestamp())
-    key = Key.new(name or given.record["name"], given.kind, {at: one.record for at, one in given.versions.items()})
-    chosen = key.record["name"]
-    if (
-        key.latest != given.latest
-        or len(ARCHIVE_PREFIX + chosen) > MAX_STRING_CHARS
-        or not re.fullmatch(NAME, chosen, re.ASCII)
-    ):
+    records = {number: version.record for number, version in original.versions.items()}
+    new_name = name or original.record["name"]
+    key = Key.new(new_name, original.kind, records)
+    if key.latest != original.latest:
         raise ValueError
-    key.configure(SETTINGS.shown(given.record))
+    if len(ARCHIVE_PREFIX + new_name) > MAX_STRING_CHARS or not re.fullmatch(NAME, new_name, re.ASCII):
+        raise ValueError
+    key.configure(SETTINGS.shown(original.record))
     return key
 
 
+_TYPE_NAMES = ", ".join(kind.name for kind in versions.TYPES)
 NEW_KEY = (
-    Parameter("type", help=f"The type of a new key: {', '.join(kind.name for kind in versions.TYPES)}."),
+    Parameter("type", help=f"The type of a new key: {_TYPE_NAMES}."),
     Parameter("convergent_encryption", "bool", "Not supported."),
 )
 _CREATION = (
     *NEW_KEY,
-    *(one for one in SETTINGS.parameters if one.name in keys.AT_CREATION),
+    *(parameter for parameter in SETTINGS.parameters if parameter.name in keys.AT_CREATION),
     Parameter("derived", "bool", "Not supported."),
     Parameter("key_size", "int", "Not supported."),
 )
@@ -224,6 +238,13 @@ _RESTORE = (
     Parameter("backup", help="The backup.", longest=2 * MAX_INPUT_BYTES),
     Parameter("force", "bool", "Replace a key that exists."),
 )
+
+
+def _export_route(path: str) -> MountRoute:
+    summary = "Export the encryption-key, signing-key, hmac-key or public-key."
+    return MountRoute(path, {READ: _export}, summary, parameters=(Parameter("format", help="Not supported."),))
+
+
 ROUTES = (
     list_route("keys", POLICY_PREFIX, "List the keys."),
     MountRoute(
@@ -247,18 +268,9 @@ ROUTES = (
         "Remove old versions for good.",
         parameters=(Parameter("min_available_version", "int", "The oldest version to keep."),),
     ),
-    *(
-        MountRoute(
-            f"export/:use/:name{rest}",
-            {READ: _export},
-            "Export the encryption-key, signing-key, hmac-key or public-key.",
-            parameters=(Parameter("format", help="Not supported."),),
-        )
-        for rest in ("", "/:version")
-    ),
+    _export_route("export/:use/:name"),
+    _export_route("export/:use/:name/:version"),
     MountRoute("backup/:name", {READ: _backup}, "Export a key with all of its versions and settings, unencrypted."),
-    *(
-        MountRoute(path, {UPDATE: _restore}, "Restore a key from a backup.", parameters=_RESTORE)
-        for path in ("restore", "restore/:name")
-    ),
+    MountRoute("restore", {UPDATE: _restore}, "Restore a key from a backup.", parameters=_RESTORE),
+    MountRoute("restore/:name", {UPDATE: _restore}, "Restore a key from a backup.", parameters=_RESTORE),
 )

@@ -28,11 +28,14 @@ _PREFIX = re.compile(r"vault:v([0-9]{1,9}):")
 _OAEP = padding.OAEP(padding.MGF1(hashes.SHA256()), hashes.SHA256(), None)
 _HASHES: dict[str, hashes.HashAlgorithm] = {
     "sha1": hashes.SHA1(),  # noqa: S303
-    **{
-        f"sha2-{one.digest_size * 8}": one
-        for one in (hashes.SHA224(), hashes.SHA256(), hashes.SHA384(), hashes.SHA512())
-    },
-    **{one.name: one for one in (hashes.SHA3_224(), hashes.SHA3_256(), hashes.SHA3_384(), hashes.SHA3_512())},
+    "sha2-224": hashes.SHA224(),
+    "sha2-256": hashes.SHA256(),
+    "sha2-384": hashes.SHA384(),
+    "sha2-512": hashes.SHA512(),
+    "sha3-224": hashes.SHA3_224(),
+    "sha3-256": hashes.SHA3_256(),
+    "sha3-384": hashes.SHA3_384(),
+    "sha3-512": hashes.SHA3_512(),
 }
 Item = Mapping[str, Any]
 
@@ -62,9 +65,11 @@ def binary(item: Item, field: str, *, required: bool = True) -> bytes:
 
 def _versioned(key: Key, item: Item, field: str) -> tuple[Version, str]:
     text = _text(item, field)
-    if not (found := _PREFIX.match(text)):
+    prefix = _PREFIX.match(text)
+    if not prefix:
         raise ApiError(400, f"invalid {field}: it must begin with a version, such as vault:v1:")
-    return key.for_reading(int(found[1]) or 1), text[found.end() :]
+    version = key.for_reading(int(prefix[1]) or 1)
+    return version, text[prefix.end() :]
 
 
 def _cipher_input(version: Version, item: Item) -> tuple[rsa.RSAPrivateKey | None, bytes]:
@@ -97,7 +102,8 @@ def _seal(key: Key, item: Item, plaintext: bytes) -> Record:
 
 def _open(key: Key, item: Item) -> bytes:
     version, text = _versioned(key, item, "ciphertext")
-    (private, associated), sealed = _cipher_input(version, item), _decoded(text, "ciphertext")
+    private, associated = _cipher_input(version, item)
+    sealed = _decoded(text, "ciphertext")
     try:
         if private:
             return private.decrypt(sealed, _OAEP)
@@ -128,23 +134,35 @@ def data_key(key: Key, item: Item) -> Record:
         raise ApiError(400, "invalid path: it must be datakey/plaintext/NAME or datakey/wrapped/NAME")
     if bits not in (128, 256, 512):
         raise ApiError(400, "invalid bits: it must be 128, 256 or 512")
-    new = secrets.token_bytes(bits // 8)
-    return _seal(key, item, new) | ({"plaintext": to_base64(new)} if item["output"] == "plaintext" else {})
+    new_key = secrets.token_bytes(bits // 8)
+    body = _seal(key, item, new_key)
+    if item["output"] == "plaintext":
+        body["plaintext"] = to_base64(new_key)
+    return body
 
 
 def _hash(item: Item) -> hashes.HashAlgorithm:
-    field = next((name for name in ("urlalgorithm", "hash_algorithm") if item.get(name)), "algorithm")
-    if (name := fields.string(item, field) or "sha2-256") not in _HASHES:
+    if item.get("urlalgorithm"):
+        field = "urlalgorithm"
+    elif item.get("hash_algorithm"):
+        field = "hash_algorithm"
+    else:
+        field = "algorithm"
+    name = fields.string(item, field) or "sha2-256"
+    if name not in _HASHES:
         raise ApiError(400, f"invalid {field.removeprefix('url')}: it must be {', '.join(_HASHES)}")
     return _HASHES[name]
 
 
 def digest(item: Item) -> Record:
     """Hash `input`."""
-    form, value = fields.string(item, "format") or "hex", hashlib.new(_hash(item).name, binary(item, "input")).digest()
+    form = fields.string(item, "format") or "hex"
+    value = hashlib.new(_hash(item).name, binary(item, "input")).digest()
     if form not in ("hex", "base64"):
         raise ApiError(400, "invalid format: it must be hex or base64")
-    return {"sum": value.hex() if form == "hex" else to_base64(value)}
+    if form == "hex":
+        return {"sum": value.hex()}
+    return {"sum": to_base64(value)}
 
 
 def _mac(version: Version, item: Item) -> bytes:
@@ -169,13 +187,15 @@ def _scheme(version: Version, item: Item, *, verifies: bool) -> tuple[Any, ...]:
     hashed = utils.Prehashed(algorithm) if fields.boolean(item, "prehashed") else algorithm
     if version.kind.family == "ec":
         return (ec.ECDSA(hashed),)
-    name, salt = fields.string(item, "signature_algorithm") or "pss", fields.string(item, "salt_length").lower()
+    name = fields.string(item, "signature_algorithm") or "pss"
+    salt = fields.string(item, "salt_length").lower()
     if name == "pkcs1v15":
         return padding.PKCS1v15(), hashed
     if name != "pss":
         raise ApiError(400, "invalid signature_algorithm: it must be pss or pkcs1v15")
     if salt in ("", "auto", "0"):
-        return padding.PSS(padding.MGF1(algorithm), padding.PSS.AUTO if verifies else padding.PSS.MAX_LENGTH), hashed
+        automatic_length = padding.PSS.AUTO if verifies else padding.PSS.MAX_LENGTH
+        return padding.PSS(padding.MGF1(algorithm), automatic_length), hashed
     length = algorithm.digest_size if salt in ("hash", "-1") else fields.natural(item, "salt_length")
     if length > version.kind.bits // 8 - algorithm.digest_size - 2:
         raise ApiError(400, "invalid salt_length: it is too long for this key")
@@ -183,7 +203,8 @@ def _scheme(version: Version, item: Item, *, verifies: bool) -> tuple[Any, ...]:
 
 
 def _is_jws(item: Item) -> bool:
-    if (name := fields.string(item, "marshaling_algorithm")) not in ("", "asn1", "jws"):
+    name = fields.string(item, "marshaling_algorithm")
+    if name not in ("", "asn1", "jws"):
         raise ApiError(400, "invalid marshaling_algorithm: it must be asn1 or jws")
     return name == "jws"
 
@@ -191,14 +212,18 @@ def _is_jws(item: Item) -> bool:
 def sign(key: Key, item: Item) -> Record:
     """Sign `input`."""
     version = key.for_writing(item)
-    scheme, is_jws = _scheme(version, item, verifies=False), _is_jws(item)
+    scheme = _scheme(version, item, verifies=False)
+    is_jws = _is_jws(item)
     with reading("input", "a hash of the size of hash_algorithm, with prehashed"):
         signature = version.private.sign(binary(item, "input"), *scheme)
     if is_jws and version.kind.family == "ec":
-        signature = b"".join(
-            one.to_bytes((version.kind.bits + 7) // 8) for one in utils.decode_dss_signature(signature)
-        )
-    text = base64.urlsafe_b64encode(signature).decode().rstrip("=") if is_jws else to_base64(signature)
+        size = (version.kind.bits + 7) // 8
+        r, s = utils.decode_dss_signature(signature)
+        signature = r.to_bytes(size) + s.to_bytes(size)
+    if is_jws:
+        text = base64.urlsafe_b64encode(signature).decode().rstrip("=")
+    else:
+        text = to_base64(signature)
     return {"signature": f"vault:v{version.number}:{text}", "key_version": version.number}
 
 
@@ -210,10 +235,12 @@ def verify(key: Key, item: Item) -> Record:
         version, text = _versioned(key, item, "hmac")
         return {"valid": hmac.compare_digest(_mac(version, item), _decoded(text, "hmac"))}
     version, text = _versioned(key, item, "signature")
-    scheme, is_jws = _scheme(version, item, verifies=True), _is_jws(item)
-    signature = _decoded(
-        text.replace("-", "+").replace("_", "/") + "=" * (-len(text) % 4) if is_jws else text, "signature"
-    )
+    scheme = _scheme(version, item, verifies=True)
+    is_jws = _is_jws(item)
+    if is_jws:  # It uses URL-safe base64 without padding.
+        text = text.replace("-", "+").replace("_", "/")
+        text += "=" * (-len(text) % 4)
+    signature = _decoded(text, "signature")
     if is_jws and version.kind.family == "ec":
         size = (version.kind.bits + 7) // 8
         if len(signature) != 2 * size:

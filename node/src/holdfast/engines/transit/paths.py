@@ -6,7 +6,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
 from holdfast.engines import asymmetric
@@ -40,18 +40,33 @@ async def _apply(operation: Operation, key: Key, item: Item) -> Record:
     return await asymmetric.using(key.versions[key.latest].private, partial(operation, key, item))
 
 
+def _is_valid_batch(batch: object) -> bool:
+    if not isinstance(batch, list) or not 0 < len(batch) <= _MAX_BATCH:
+        return False
+    return all(isinstance(entry, dict) for entry in batch)
+
+
+def _batch_status(operation: Operation, results: list[Record], partial_failure_status: int) -> int | None:
+    """Return the status of a batch, or None for success. As in OpenBao, only encryption and decryption can fail."""
+    if operation not in (operations.encrypt, operations.decrypt):
+        return None
+    failures = [result for result in results if "error" in result]
+    if not failures:
+        return None
+    if len(failures) == len(results):
+        return 400
+    return partial_failure_status
+
+
 async def _respond(operation: Operation, key: Key, request: MountRequest) -> Response:
     data = {**request.data, **request.params}
-    if (batch := data.get("batch_input")) is None:
+    batch = data.get("batch_input")
+    if batch is None:
         return Response(await _apply(operation, key, data))
-    if (
-        not isinstance(batch, list)
-        or not 0 < len(batch) <= _MAX_BATCH
-        or not all(isinstance(one, dict) for one in batch)
-    ):
+    if not _is_valid_batch(batch):
         raise ApiError(400, f"invalid batch_input: expected a list of 1 to {_MAX_BATCH} objects")
-    partly = fields.integer(data, "partial_failure_response_code") or 400
-    if not 200 <= partly < 600 or partly in (204, 304):
+    partial_failure_status = fields.integer(data, "partial_failure_response_code") or 400
+    if not 200 <= partial_failure_status < 600 or partial_failure_status in (204, 304):
         raise ApiError(400, "invalid partial_failure_response_code: expected the status of a response with a body")
     results = []
     with TimeSlicer() as rest:
@@ -62,11 +77,12 @@ async def _respond(operation: Operation, key: Key, request: MountRequest) -> Res
             try:
                 result = await _apply(operation, key, item)
             except ApiError as error:
-                result = {"error": str(error), **({"valid": False} if operation is operations.verify else {})}
+                result = {"error": str(error)}
+                if operation is operations.verify:
+                    result["valid"] = False
             results.append(result | {"reference": fields.string(entry, "reference")})
             await rest()
-    failed = sum("error" in result for result in results) if operation in _CIPHERS[:2] else 0  # As in OpenBao.
-    return Response({"batch_results": results}, status=400 if failed == len(batch) else partly if failed else None)
+    return Response({"batch_results": results}, status=_batch_status(operation, results, partial_failure_status))
 
 
 async def _use(operation: Operation, engine: KeyEngine, request: MountRequest) -> Response:
@@ -76,14 +92,18 @@ async def _use(operation: Operation, engine: KeyEngine, request: MountRequest) -
 async def _encrypt(engine: KeyEngine, request: MountRequest) -> Response:
     while not (key := await management.find(engine, request.params["name"])):
         request.check_exists(False)
-        if (await engine.settings(CONFIG_KEY, _CONFIG))["disable_upsert"]:
+        config = await engine.settings(CONFIG_KEY, _CONFIG)
+        if config["disable_upsert"]:
             raise ApiError(400, "encryption key not found")
         key = await management.generated(request)
         response = await _respond(operations.encrypt, key, request)
-        if any(one.get("context") for one in request.data.get("batch_input") or [request.data]):
+        items = request.data.get("batch_input") or [request.data]
+        if any(item.get("context") for item in items):
             raise ApiError(400, "context would create a derived key, which is not supported; use associated_data")
         results = (response.data or {}).get("batch_results")
-        if (results and all("error" in one for one in results)) or await management.add(engine, key):
+        if results and all("error" in result for result in results):
+            return response  # Nothing was encrypted, so the key is not stored.
+        if await management.add(engine, key):
             return response
     request.check_exists(True)
     return await _respond(operations.encrypt, key, request)
@@ -152,6 +172,19 @@ _USES = (
 )
 
 
+def _stateless_routes() -> Iterator[MountRoute]:
+    """Yield the routes that never store anything."""
+    route = partial(MountRoute, stateless=always)
+    for paths, operation, summary, parameters in _USES:
+        for path in paths.split():
+            yield route(path, {UPDATE: partial(_use, operation)}, summary, parameters=parameters)
+    hash_parameters = (*_INPUT, Parameter("format", help="hex or base64."))
+    for path in ("hash", "hash/:urlalgorithm"):
+        yield route(path, {UPDATE: _hash}, "Hash data.", parameters=hash_parameters)
+    for path in random_bytes.PATHS:
+        yield route(path, {UPDATE: _random}, random_bytes.SUMMARY, parameters=random_bytes.PARAMETERS)
+
+
 class Transit(KeyEngine):
     """Encryption and signatures as a service."""
 
@@ -162,7 +195,8 @@ class Transit(KeyEngine):
         with TimeSlicer() as rest:
             for name in await self.view.list(POLICY_PREFIX):
                 await rest()
-                if (key := await management.find(self, name)) and key.is_due(time.time()):
+                key = await management.find(self, name)
+                if key and key.is_due(time.time()):
                     try:
                         with contextlib.suppress(ApiError):  # It has just been deleted, or the next run tries again.
                             await management.rotate(self, name)
@@ -179,27 +213,7 @@ class Transit(KeyEngine):
             exists=lambda engine, request: _has_key(engine, request.params),
             stateless=_has_key,
         ),
-        *(
-            MountRoute(path, {UPDATE: partial(_use, operation)}, summary, parameters=parameters, stateless=always)
-            for paths, operation, summary, parameters in _USES
-            for path in paths.split()
-        ),
-        *(
-            MountRoute(
-                path,
-                {UPDATE: _hash},
-                "Hash data.",
-                parameters=(*_INPUT, Parameter("format", help="hex or base64.")),
-                stateless=always,
-            )
-            for path in ("hash", "hash/:urlalgorithm")
-        ),
-        *(
-            MountRoute(
-                path, {UPDATE: _random}, random_bytes.SUMMARY, parameters=random_bytes.PARAMETERS, stateless=always
-            )
-            for path in random_bytes.PATHS
-        ),
+        *_stateless_routes(),
         settings_route(CONFIG_KEY, CONFIG_KEY, _CONFIG, "Read or change the settings for all keys."),
         *left_out(
             "holdfast cannot import keys",

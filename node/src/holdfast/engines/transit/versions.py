@@ -65,7 +65,8 @@ async def generate(kind: KeyType, gone: Callable[[], bool] = bool) -> Record:
         material = _material(await asymmetric.generate(kind.family, kind.bits, gone))
     else:
         material = {"key": to_base64(secrets.token_bytes(kind.bits // 8))}
-    now, hmac_key = time.time(), to_base64(secrets.token_bytes(_HMAC_KEY_BYTES))
+    now = time.time()
+    hmac_key = to_base64(secrets.token_bytes(_HMAC_KEY_BYTES))
     return {**material, "hmac_key": hmac_key, "time": fields.format_time(now), "creation_time": int(now)}
 
 
@@ -74,9 +75,12 @@ def _material(key: PrivateKey) -> Record:
         public = key.public_key().public_bytes_raw()
         return {"key": to_base64(key.private_bytes_raw() + public), "public_key": to_base64(public)}
     if isinstance(key, rsa.RSAPrivateKey):
-        own = key.private_numbers()
-        return {"rsa_key": {"N": own.public_numbers.n, "E": own.public_numbers.e, "D": own.d, "Primes": [own.p, own.q]}}
-    point, text = key.public_key().public_numbers(), asymmetric.public_pem(key.public_key())
+        numbers = key.private_numbers()
+        public_numbers = numbers.public_numbers
+        rsa_key = {"N": public_numbers.n, "E": public_numbers.e, "D": numbers.d, "Primes": [numbers.p, numbers.q]}
+        return {"rsa_key": rsa_key}
+    point = key.public_key().public_numbers()
+    text = asymmetric.public_pem(key.public_key())
     return {"ec_x": point.x, "ec_y": point.y, "ec_d": key.private_numbers().private_value, "public_key": text}
 
 
@@ -84,12 +88,17 @@ class Version:
     """One version of a key. Its material is parsed when it is first used."""
 
     def __init__(self, kind: KeyType, number: int, record: Record) -> None:
-        self.kind, self.number, self.record = kind, number, record
+        self.kind = kind
+        self.number = number
+        self.record = record
 
     @cached_property
     def cipher(self) -> AESGCM | ChaCha20Poly1305:
         """Return the cipher of a symmetric key."""
-        return (AESGCM if self.kind.family == "aes" else ChaCha20Poly1305)(base64.b64decode(self.record["key"]))
+        key = base64.b64decode(self.record["key"])
+        if self.kind.family == "aes":
+            return AESGCM(key)
+        return ChaCha20Poly1305(key)
 
     @cached_property
     def hmac_key(self) -> bytes:
@@ -104,25 +113,22 @@ class Version:
         if self.kind.family == "ec":
             return ec.derive_private_key(int(str(self.record["ec_d"])), asymmetric.CURVES[self.kind.bits])
         stored = self.record["rsa_key"]
-        n, e, d, p, q = (int(str(one)) for one in (stored["N"], stored["E"], stored["D"], *stored["Primes"]))
+        n, e, d, p, q = (int(str(number)) for number in (stored["N"], stored["E"], stored["D"], *stored["Primes"]))
         if n.bit_length() != self.kind.bits or p * q != n:
             raise ValueError("not an RSA key of this size")
         parts = rsa.rsa_crt_dmp1(d, p), rsa.rsa_crt_dmq1(d, q), rsa.rsa_crt_iqmp(p, q)
-        return rsa.RSAPrivateNumbers(p, q, d, *parts, rsa.RSAPublicNumbers(e, n)).private_key(
-            unsafe_skip_rsa_key_validation=True
-        )
+        numbers = rsa.RSAPrivateNumbers(p, q, d, *parts, rsa.RSAPublicNumbers(e, n))
+        return numbers.private_key(unsafe_skip_rsa_key_validation=True)
 
     @cached_property
     def public_text(self) -> str:
         """Return the public key as the API shows it."""
         key = self.private.public_key()
-        return (
-            to_base64(key.public_bytes_raw())
-            if isinstance(key, ed25519.Ed25519PublicKey)
-            else asymmetric.public_pem(key)
-        )
+        if isinstance(key, ed25519.Ed25519PublicKey):
+            return to_base64(key.public_bytes_raw())
+        return asymmetric.public_pem(key)
 
-    def shown(self) -> Record | int:
+    def describe(self) -> Record | int:
         """Return the version as a read of its key shows it."""
         if not self.kind.signs:
             return int(self.record["creation_time"])
