@@ -121,7 +121,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, ClusterView, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import fault_of, from_file, token_in, word
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
+    describe_missing,
+    from_file,
+    token_in,
+    word,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 
 Host = t.Dict[str, t.Any]
@@ -233,7 +238,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             content = from_file(path)
             token = token_in(content)
             if not token:
-                raise RaftError(f"{self.get_option('token_file')} {fault_of(content, 'token')}")
+                raise RaftError(f"{self.get_option('token_file')} {describe_missing(content, 'token')}")
         settings = Settings(
             token=word(token, "token"),
             ca_cert=self._option("ca_cert", "CACERT"),

@@ -36,7 +36,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOW
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     damaged_line,
-    fault_of,
+    describe_missing,
     from_command,
     from_file,
     has_recovery_keys,
@@ -170,7 +170,8 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
         token = token_in(found)
         if not token and needs_token:
             raise KeyStoreError(
-                f"{source} {fault_of(found, 'token')}: expected a single word, or JSON with root_token", missing="token"
+                f"{source} {describe_missing(found, 'token')}: expected a single word, or JSON with root_token",
+                missing="token",
             )
     if token:
         token = word(token, "token")
@@ -259,7 +260,7 @@ def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
         if has_recovery_keys(content) and not all(map(share_bytes, found)):
             found = []  # encrypted recovery keys, which no server needs in order to unseal
     if source and not found and not has_recovery_keys(content):
-        raise KeyStoreError(f"{source} {fault_of(content, 'unseal keys')}")
+        raise KeyStoreError(f"{source} {describe_missing(content, 'unseal keys')}")
     if source and not all(map(share_bytes, found)):  # masking ordinary words would make messages unreadable
         place = f", in line {line}" if (line := damaged_line(content)) else ""
         raise KeyStoreError(

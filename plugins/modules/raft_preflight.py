@@ -526,7 +526,7 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
     seal_type = preflight_checks.seal_type(node for node in nodes if not node.migrates)
     protection = blocks.Protection(state.seal_type, state.seal_key_id) if state else blocks.Protection(seal_type)
     for wanted in changed:
-        if fault := blocks.fault(wanted, configured, protection, module.params["force_seal"]):
+        if fault := blocks.change_error(wanted, configured, protection, module.params["force_seal"]):
             raise Refused(f"{fault}. Nothing was changed")
     if (
         leader

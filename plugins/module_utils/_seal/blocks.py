@@ -66,12 +66,14 @@ def describe(configuration: str) -> Blocks:
     blocks: Blocks = {}
     for seal_type, body in re.findall(r'^seal "([^"]*)" \{\n(.*?)^\}', configuration, re.DOTALL | re.MULTILINE):
         values = dict(re.findall(r'^  (\w+) = "?(.*?)"?$', body, re.MULTILINE))
-        keys = {
-            values.get(f"{name}_id", ""): values[name] for name in ("current_key", "previous_key") if values.get(name)
-        }
+        fingerprints = {}
+        for name in ("current_key", "previous_key"):
+            if values.get(name):
+                key_id = values.get(f"{name}_id", "")
+                fingerprints[key_id] = _fingerprint(values[name])
         blocks[seal_type] = Block(
             disabled=is_disabled(values.get("disabled")),
-            fingerprints={key_id: _fingerprint(key) for key_id, key in keys.items()},
+            fingerprints=fingerprints,
             key_name=values.get("key_name", ""),
         )
     return blocks
@@ -83,19 +85,26 @@ def _fingerprint(text: str) -> str:
 
 
 def for_rollback(old: str, new: str) -> str:
-    """Return the server configuration to roll back to after a failed restart: `old`, but with the static seal block of
-    `new` if that block adds a seal key.
+    """Return the server configuration to roll back to after a failed restart.
+
+    This is `old`, but with the static seal block of `new` if that block adds a seal key.
 
     A server that has started with the added key may encrypt the root key with it at once. Without that key, it would
     stay sealed.
     """
-    before, after = (describe(text).get("static") for text in (old, new))
-    if not before or not after or before["disabled"] or after["disabled"] or not all(after["fingerprints"].values()):
+    old_block = describe(old).get("static")
+    new_block = describe(new).get("static")
+    if not old_block or not new_block:
         return old
-    if (
-        not set(after["fingerprints"].items()) - set(before["fingerprints"].items())
-        or not after["fingerprints"].keys() & before["fingerprints"]
-    ):
+    if old_block["disabled"] or new_block["disabled"]:
+        return old
+    old_keys = old_block["fingerprints"]
+    new_keys = new_block["fingerprints"]
+    if not all(new_keys.values()):
+        return old
+    added_keys = new_keys.items() - old_keys.items()
+    common_ids = new_keys.keys() & old_keys.keys()
+    if not added_keys or not common_ids:
         return old
     block = re.compile(r'^seal "static" \{\n.*?^\}', re.DOTALL | re.MULTILINE)
     return old.replace(block.findall(old)[0], block.findall(new)[0])
@@ -109,14 +118,20 @@ def is_set_elsewhere(settings: t.Iterable[str], variables: t.Iterable[str]) -> b
 def missing_settings(
     seal: t.Mapping[str, t.Mapping[str, t.Any] | None], variables: t.Collection[str], is_holdfast: bool
 ) -> list[str]:
-    """Return the required seal settings that are neither in the seal blocks nor in the environment, such as
-    `transit.mount_path`.
+    """Return the required seal settings that are neither in the seal blocks nor in the environment.
+
+    They have the form `transit.mount_path`.
     """
     missing = []
-    for seal_type, given in seal.items():
-        block = given or {}
-        needed = [*(HOLDFAST_NEEDS.get(seal_type, ()) if is_holdfast else ()), *NEEDED.get(seal_type, ())]
-        for name in [*needed, *(["previous_key_id"] if block.get("previous_key") else [])]:
+    for seal_type, settings in seal.items():
+        block = settings or {}
+        required: list[str] = []
+        if is_holdfast:
+            required += HOLDFAST_NEEDS.get(seal_type, ())
+        required += NEEDED.get(seal_type, ())
+        if block.get("previous_key"):
+            required.append("previous_key_id")
+        for name in required:
             ending = VARIABLE_ENDINGS.get(name, f"_{name.upper()}")
             if not block.get(name) and not any(variable.endswith(ending) for variable in variables):
                 missing.append(f"{seal_type}.{name}")
@@ -125,19 +140,24 @@ def missing_settings(
 
 def enabled(blocks: Blocks) -> str:
     """Return the type of the seal block that is not disabled, or `shamir` if there is none."""
-    return next((seal_type for seal_type, block in blocks.items() if not block["disabled"]), "shamir")
+    for seal_type, block in blocks.items():
+        if not block["disabled"]:
+            return seal_type
+    return "shamir"
 
 
-def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection, force: bool = False) -> str:
+def change_error(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection, force: bool = False) -> str:
     """Return the reason why a server that restarts with the seal blocks `wanted` could not decrypt its data, or "".
 
     `configured` has the current seal blocks of the hosts that hold data. `protection` is the seal that the cluster
     itself reports. With `force`, a problem counts only if that report confirms it.
     """
-    guessed = set(map(enabled, configured))
-    seal_type = protection.seal_type or (guessed.pop() if len(guessed) == 1 and not force else "")
-    present = [blocks[seal_type] for blocks in configured if seal_type in blocks]
-    if not present or seal_type == "shamir":
+    configured_types = {enabled(blocks) for blocks in configured}
+    seal_type = protection.seal_type
+    if not seal_type and len(configured_types) == 1 and not force:
+        seal_type = configured_types.pop()
+    host_blocks = [blocks[seal_type] for blocks in configured if seal_type in blocks]
+    if not host_blocks or seal_type == "shamir":
         return ""
     if seal_type not in wanted:
         return (
@@ -148,37 +168,72 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
     if force and not protection.key_id:
         return ""
     if seal_type == "static":
-        return _static_fault(wanted[seal_type]["fingerprints"], present, protection.key_id)
-    names = {block["key_name"] for block in present}
-    if seal_type == "transit" and not force and all(names) and wanted[seal_type]["key_name"] not in ("", *names):
-        return (
-            f"the cluster's root key is protected by the transit key {min(names)}, and holdfast_seal names "
-            f"{wanted[seal_type]['key_name']}, so a restarted server would stay sealed. Put the old name back; to get "
-            f"a new key, rotate it in the transit engine. {FORCE}"
-        )
+        return _static_error(wanted[seal_type]["fingerprints"], host_blocks, protection.key_id)
+    if seal_type == "transit" and not force:
+        return _transit_error(wanted[seal_type]["key_name"], host_blocks)
     return ""
 
 
-def _static_fault(wanted: t.Mapping[str, str], present: t.Sequence[Block], key_id: str) -> str:
+def _transit_error(wanted_name: str, host_blocks: t.Sequence[Block]) -> str:
+    """Return why the transit key `wanted_name` may be unable to decrypt the cluster's root key, or ""."""
+    current_names = {block["key_name"] for block in host_blocks}
+    if not wanted_name or not all(current_names):
+        return ""  # A name that comes from the environment cannot be compared.
+    if wanted_name in current_names:
+        return ""
+    return (
+        f"the cluster's root key is protected by the transit key {min(current_names)}, and holdfast_seal names "
+        f"{wanted_name}, so a restarted server would stay sealed. Put the old name back; to get "
+        f"a new key, rotate it in the transit engine. {FORCE}"
+    )
+
+
+def _static_error(wanted: t.Mapping[str, str], host_blocks: t.Sequence[Block], key_id: str) -> str:
     """Return why the `wanted` static seal keys may be unable to decrypt the cluster's root key, or "".
 
     `key_id` names the key that protects it. If that is unknown, every host's current key must be among the wanted ones.
     `wanted` is empty while the file seal.key is missing, which the playbook checks separately.
     """
-    keys = [list(block["fingerprints"].items()) for block in present]
-    needed = [pair for pairs in keys for pair in (pairs if key_id else pairs[:1]) if key_id in ("", pair[0])]
-    lacking = [(name, mark) for name, mark in needed if name not in wanted or (mark and wanted[name] not in ("", mark))]
-    if not wanted or not lacking or (key_id and lacking != needed):
+    if not wanted:
         return ""
-    name, mark = lacking[0]
-    if mark and mark in wanted.values():
+    candidates = _protecting_keys(host_blocks, key_id)
+    missing_keys = [key for key in candidates if not _has_key(wanted, *key)]
+    if not missing_keys:
+        return ""
+    if key_id and missing_keys != candidates:
+        return ""  # The hosts have different keys under this ID, and one of them is among the wanted ones.
+    missing_id, fingerprint = missing_keys[0]
+    if fingerprint and fingerprint in wanted.values():
         return (
-            f"the seal key is the right one, but the cluster knows it by the ID {name}, so a restarted server would "
-            f"stay sealed. Set current_key_id: '{name}' in holdfast_seal, below static"
+            f"the seal key is the right one, but the cluster knows it by the ID {missing_id}, so a restarted server "
+            f"would stay sealed. Set current_key_id: '{missing_id}' in holdfast_seal, below static"
         )
-    return (
-        f"the cluster's root key is protected by the seal key {name}, which is not among the keys of this run "
+    message = (
+        f"the cluster's root key is protected by the seal key {missing_id}, which is not among the keys of this run "
         f"(seal.key, {PREVIOUS_KEY_FILE} or holdfast_seal), so a restarted server would stay sealed. Put that key "
-        "back; it is in the configuration "
-        f'of each server. To get a new key, see "Rotate the seal key" in docs/rekey.md{"" if key_id else f". {FORCE}"}'
+        'back; it is in the configuration of each server. To get a new key, see "Rotate the seal key" in docs/rekey.md'
     )
+    if not key_id:
+        message += f". {FORCE}"
+    return message
+
+
+def _protecting_keys(host_blocks: t.Sequence[Block], key_id: str) -> list[tuple[str, str]]:
+    """Return the ID and fingerprint of each host's key `key_id`, or of its current key if `key_id` is unknown."""
+    keys = []
+    for block in host_blocks:
+        fingerprints = block["fingerprints"]
+        if not key_id:
+            keys += list(fingerprints.items())[:1]
+        elif key_id in fingerprints:
+            keys.append((key_id, fingerprints[key_id]))
+    return keys
+
+
+def _has_key(fingerprints: t.Mapping[str, str], key_id: str, fingerprint: str) -> bool:
+    """Return whether `fingerprints` includes a key. A key that only the host can read is compared by its ID alone."""
+    if key_id not in fingerprints:
+        return False
+    if not fingerprint or not fingerprints[key_id]:
+        return True
+    return fingerprints[key_id] == fingerprint

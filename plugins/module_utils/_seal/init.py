@@ -46,18 +46,26 @@ def check_numbers(n: int, k: int, shares: str = SHAMIR[0], threshold: str = SHAM
         )
 
 
+def _packet_tag(packet: bytes) -> int:
+    """Return the tag of a PGP packet (RFC 4880, 4.2), or 0 if it is not a packet."""
+    if not packet or not packet[0] & 0x80:
+        return 0
+    has_new_format = packet[0] & 0x40
+    if has_new_format:
+        return packet[0] & 0x3F
+    return (packet[0] >> 2) & 0x0F
+
+
 def check_key(name: str, key: str) -> None:
     """Raise RaftError unless `key` is a public PGP key in base64.
 
     Some servers only check the key after they have initialised, and then return an error instead of the unseal keys.
     """
     try:
-        first = base64.b64decode("".join(key.splitlines()), validate=True)[:1]
+        packet = base64.b64decode("".join(key.splitlines()), validate=True)
     except ValueError:
-        first = b""
-    # RFC 4880, 4.2
-    tag = (first[0] & 0x3F if first[0] & 0x40 else first[0] >> 2 & 0x0F) if first and first[0] & 0x80 else 0
-    if tag != PUBLIC_KEY:
+        packet = b""
+    if _packet_tag(packet) != PUBLIC_KEY:
         raise RaftError(
             f"{name}: not a public PGP key in base64, which gpg --export NAME | base64 prints (keybase:NAME and files "
             "are understood by the command line of the servers only); nothing was initialised"
@@ -67,21 +75,24 @@ def check_key(name: str, key: str) -> None:
 def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     """Return the fields of the `sys/init` request from the options. Raises RaftError for invalid values."""
     for shares, threshold, keys in (SHAMIR, AUTOMATIC):
-        n = params[shares]
-        check_numbers(n, params[threshold], shares, threshold)
-        if params[keys] and len(params[keys]) != n:
-            raise RaftError(f"{keys} has {len(params[keys])} keys for {n} shares; one PGP key is needed per share")
+        count = params[shares]
+        check_numbers(count, params[threshold], shares, threshold)
+        if params[keys] and len(params[keys]) != count:
+            raise RaftError(f"{keys} has {len(params[keys])} keys for {count} shares; one PGP key is needed per share")
     for name in (SHAMIR[2], AUTOMATIC[2], ROOT_KEY):
-        given = params[name] or []
-        for key in [given] if isinstance(given, str) else given:
+        pgp_keys = params[name] or []
+        if isinstance(pgp_keys, str):
+            pgp_keys = [pgp_keys]
+        for key in pgp_keys:
             check_key(name, key)
     return {name: params[name] for name in (*SHAMIR, *AUTOMATIC, ROOT_KEY) if params[name] is not None}
 
 
 @dataclasses.dataclass
 class Bootstrap:
-    """The steps that start a new cluster on its first server: call `observe`, then `initialize`, `unseal` and
-    `activate_ha_storage`.
+    """The steps that start a new cluster on its first server.
+
+    Call `observe`, then `initialize`, `unseal` and `activate_ha_storage`.
     """
 
     client: Client
@@ -141,8 +152,10 @@ class Bootstrap:
     @property
     def initialized_url(self) -> str:
         """Return the URL of an initialised server, preferring an unsealed leader, or "" if there is none."""
-        found = sorted((n for n in self.nodes if n.initialized), key=lambda n: (n.sealed, not n.is_leader))
-        return found[0].url if found else ""
+        initialized = [node for node in self.nodes if node.initialized]
+        if not initialized:
+            return ""
+        return min(initialized, key=lambda node: (node.sealed, not node.is_leader)).url
 
     def predict(self, unseal: bool, ha_storage: bool) -> dict[str, t.Any]:
         """Return the state that the first server would have after the bootstrap, for check mode."""
@@ -163,19 +176,21 @@ class Bootstrap:
         if self.initialized_url:
             return None
         automatic = self.nodes[0].seal_type not in ("", "shamir")
-        fields = {k: v for k, v in self.request.items() if k not in (SHAMIR if automatic else AUTOMATIC)}
+        unused_fields = SHAMIR if automatic else AUTOMATIC
+        fields = {name: value for name, value in self.request.items() if name not in unused_fields}
         self.key_store.prepare()
         try:
-            answer = self.client.put_raw("sys/init", fields)
+            response = self.client.put_raw("sys/init", fields)
             _progress.record(f"initialised {self.client.url}")
         except RaftError as exc:
             self._handle_init_error(exc)
             raise
-        self.key_store.keep(answer)
+        self.key_store.keep(response)
         _progress.record("stored its keys")
-        self.kept, self.formed = answer, True
+        self.kept = response
+        self.formed = True
         self.nodes = [dataclasses.replace(self.nodes[0], initialized=True), *self.nodes[1:]]
-        return answer
+        return response
 
     def _handle_init_error(self, error: RaftError) -> None:
         """Handle a failed `sys/init` request.
@@ -190,14 +205,12 @@ class Bootstrap:
         node = try_node(self.client)
         if node.reachable and node.initialized:
             _progress.record(f"{self.client.url} was initialised")
-            raise Refused(f"{self._lost()} (the error: {error})", **error.details) from error
+            raise Refused(f"{self._lost_keys_message()} (the error: {error})", **error.details) from error
         if unsent or (refused and node.reachable):
             self.key_store.abandon()
 
     def unseal(self, wait: bool) -> None:
-        """Unseal the server if it is initialised, and wait for a leader, because other servers cannot join before
-        that.
-        """
+        """Unseal the server if it is initialised, and wait for a leader, without which no other server can join."""
         if not self.nodes[0].initialized:
             return
         unseal(self.client, shares_in(self.kept), self.waiter, wait)
@@ -215,8 +228,10 @@ class Bootstrap:
         It must be the only initialised server, and be in a Raft cluster. With `ha_storage`, a server that was
         initialised before this run may have no Raft cluster until `activate_ha_storage` forms one.
         """
-        node = self.nodes[0]
-        return len([node for node in self.nodes if node.initialized]) == 1 and (not node.shared or self.formed)
+        initialized = [node for node in self.nodes if node.initialized]
+        if len(initialized) != 1:
+            return False
+        return not self.nodes[0].shared or self.formed
 
     def activate_ha_storage(self) -> bool:
         """Bootstrap Raft for `ha_storage` if it has no members yet.
@@ -251,7 +266,7 @@ class Bootstrap:
         node = self.nodes[0]
         if self.initialized_url:
             if node.initialized and self.kept is None and self.key_store.interrupted():
-                raise Refused(self._lost())
+                raise Refused(self._lost_keys_message())
             return
         if shares_in(self.kept):
             raise Refused(
@@ -259,18 +274,16 @@ class Bootstrap:
                 "already, which are never overwritten; move them away if their cluster is gone, or start its servers "
                 "on their old data"
             )
-        silent = [peer.url for peer in self.nodes if not peer.reachable]
-        if silent:
+        unreachable = [peer for peer in self.nodes if not peer.reachable]
+        if unreachable:
+            urls = ", ".join(peer.url for peer in unreachable)
             raise Unreachable(
-                f"{', '.join(silent)} did not respond, so there may be a cluster that is initialised already; nothing "
+                f"{urls} did not respond, so there may be a cluster that is initialised already; nothing "
                 "was done. Start these servers, or leave them out of the inventory, and run again (last error: "
-                f"{self._first_error()})"
+                f"{unreachable[0].error})"
             )
 
-    def _first_error(self) -> str:
-        return next((peer.error for peer in self.nodes if not peer.reachable), "")
-
-    def _lost(self) -> str:
+    def _lost_keys_message(self) -> str:
         return (
             f"{self.client.url} was initialised, but a run of this controller was interrupted before its unseal keys "
             "were stored. Unless another controller initialised it and has them, they are lost. The server holds no "
@@ -281,7 +294,8 @@ class Bootstrap:
 def _members(client: Client) -> bool:
     """Return whether this server's Raft configuration has any members."""
     try:
-        return bool((client.get(f"{RAFT}/configuration").data.get("config") or {}).get("servers"))
+        configuration = client.get(f"{RAFT}/configuration").data.get("config") or {}
+        return bool(configuration.get("servers"))
     except ApiError as exc:
         if exc.status in (400, 404, 500):
             return False

@@ -34,7 +34,7 @@ WORD = re.compile(r"[A-Za-z0-9+/]+={0,2}")
 
 def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) -> bytes:
     """Return `content` with its key shares replaced by `shares`. Call `check_replaceable` first."""
-    codec = next((name for mark, name in BYTE_ORDER_MARKS if content.startswith(mark)), "utf-8")
+    codec = _codec_of(content)
     whole = content.decode(codec, "surrogateescape")
     text = whole.lstrip("\ufeff")
     span = json_span(text) or slice(0, len(text))
@@ -44,19 +44,27 @@ def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) ->
         document = None
     if isinstance(document, (dict, list)):
         dumped = _dumped_like(text[span], _in_json(document, shares, threshold))
-        new = text[: span.start] + dumped + text[span.stop :]
+        new_text = text[: span.start] + dumped + text[span.stop :]
     else:
-        new = _in_text(text, {share_bytes(share) for share in shares_in(content)} - {None}, shares, threshold)
-    return (whole[: len(whole) - len(text)] + new).encode(codec, "surrogateescape")
+        old_shares = {share_bytes(share) for share in shares_in(content)} - {None}
+        new_text = _in_text(text, old_shares, shares, threshold)
+    byte_order_mark = whole[: len(whole) - len(text)]
+    return (byte_order_mark + new_text).encode(codec, "surrogateescape")
+
+
+def _codec_of(content: bytes) -> str:
+    for mark, codec in BYTE_ORDER_MARKS:
+        if content.startswith(mark):
+            return codec
+    return "utf-8"
 
 
 def check_replaceable(content: bytes, place: str, count: int, threshold: int) -> None:
-    """Raise KeyStoreError unless the shares in `content` can be replaced by `count` new ones without changing its
-    format.
-    """
+    """Raise KeyStoreError unless `count` new shares can replace those in `content` without changing its format."""
     trial = [b"\xff1" + os.urandom(31) for _share in range(count)]
     try:
-        fits = {share_bytes(share) for share in shares_in(replace_shares(content, trial, threshold))} == set(trial)
+        read_back = shares_in(replace_shares(content, trial, threshold))
+        fits = {share_bytes(share) for share in read_back} == set(trial)
     except ValueError:
         fits = False
     if not fits:
@@ -81,24 +89,34 @@ def _in_json(document: t.Any, shares: t.Sequence[bytes], threshold: int) -> t.An
     if isinstance(document, list):
         return [_encoded(share, document[0]) for share in shares]
     # After a seal migration, the file still uses its original field names.
-    unseal = any(document.get(name) for name in UNSEAL_KEY_FIELDS)
-    names, counts = (UNSEAL_KEY_FIELDS, UNSEAL_COUNTS) if unseal else (RECOVERY_KEY_FIELDS, RECOVERY_COUNTS)
-    new: dict[str, t.Any] = {
-        name: [_encoded(share, str(document[name][0])) for share in shares] for name in names if document.get(name)
-    }
-    for aliases, number in zip(counts, (len(shares), threshold)):
-        new.update({name: number for name in aliases if name in document})
-    return {**document, **new}
+    has_unseal_keys = any(document.get(name) for name in UNSEAL_KEY_FIELDS)
+    key_fields = UNSEAL_KEY_FIELDS if has_unseal_keys else RECOVERY_KEY_FIELDS
+    count_fields = UNSEAL_COUNTS if has_unseal_keys else RECOVERY_COUNTS
+    updated = dict(document)
+    for name in key_fields:
+        if document.get(name):
+            updated[name] = [_encoded(share, str(document[name][0])) for share in shares]
+    for aliases, number in zip(count_fields, (len(shares), threshold)):
+        for name in aliases:
+            if name in document:
+                updated[name] = number
+    return updated
 
 
 def _dumped_like(text: str, document: t.Any) -> str:
     """Serialise `document` as JSON with the same indentation, separators and line endings as the JSON in `text`."""
-    indent = re.match(r"\s*[{\[]\r?\n([ \t]*)", text)
-    separators = (", " if not indent and re.search(r'["\]], "', text) else ",", ": " if '": ' in text else ":")
-    dumped = json.dumps(
-        document, indent=indent[1] if indent else None, separators=separators, ensure_ascii=text.isascii()
-    )
-    return (dumped.replace("\n", "\r\n") if "\r\n" in text else dumped) + text[len(text.rstrip()) :]
+    indent = None
+    comma = ","
+    if indented := re.match(r"\s*[{\[]\r?\n([ \t]*)", text):
+        indent = indented[1]
+    elif re.search(r'["\]], "', text):
+        comma = ", "
+    colon = ": " if '": ' in text else ":"
+    dumped = json.dumps(document, indent=indent, separators=(comma, colon), ensure_ascii=text.isascii())
+    if "\r\n" in text:
+        dumped = dumped.replace("\n", "\r\n")
+    trailing_space = text[len(text.rstrip()) :]
+    return dumped + trailing_space
 
 
 def _in_text(text: str, old: t.AbstractSet[bytes | None], shares: t.Sequence[bytes], threshold: int) -> str:
@@ -107,39 +125,40 @@ def _in_text(text: str, old: t.AbstractSet[bytes | None], shares: t.Sequence[byt
     YAML may list them twice, in base64 and in hexadecimal.
     """
     for hexadecimal in (False, True):
-        plain = ESCAPES.sub(lambda found: " " * len(found[0]), text)
-        places = [
-            found.span()
-            for found in WORD.finditer(plain)
-            if share_bytes(found[0]) in old and _is_hex(found[0]) == hexadecimal
-        ]
-        if places:
-            text = _in_places(text, places, shares)
-    counts = RECOVERY_COUNTS if re.search(r"recovery_keys_(b64|hex|base64):\s*\n\s*-", text) else UNSEAL_COUNTS
+        plain = ESCAPES.sub(lambda match: " " * len(match[0]), text)
+        spans = []
+        for word in WORD.finditer(plain):
+            if share_bytes(word[0]) in old and _is_hex(word[0]) == hexadecimal:
+                spans.append(word.span())
+        if spans:
+            text = _in_spans(text, spans, shares)
+    if re.search(r"recovery_keys_(b64|hex|base64):\s*\n\s*-", text):
+        counts = RECOVERY_COUNTS
+    else:
+        counts = UNSEAL_COUNTS
     for aliases, printed, number in zip(counts, PRINTED_COUNTS, (len(shares), threshold)):
         text = re.sub(rf"(?i)(\b(?:{'|'.join(aliases)})\s*[:=]\s*)\d+", rf"\g<1>{number}", text)
         text = re.sub(printed, rf"\g<1>{number}", text)
     return text
 
 
-def _in_places(text: str, places: t.Sequence[tuple[int, int]], shares: t.Sequence[bytes]) -> str:
-    """Return `text` with the key shares at the spans `places` replaced by `shares`.
+def _in_spans(text: str, spans: t.Sequence[tuple[int, int]], shares: t.Sequence[bytes]) -> str:
+    """Return `text` with the key shares at the spans `spans` replaced by `shares`.
 
     Raises ValueError if the number of shares changes and there are notes between the old ones.
     """
-    gaps = [text[end:start] for (_start, end), (start, _end) in zip(places, places[1:])]
-    if len(shares) != len(places):
-        gap = gaps[-1] if gaps else _gap_after_one(text, *places[0])
-        if gaps and _has_notes(text[: places[0][0]], gaps):
+    gaps = [text[end:start] for (_start, end), (start, _end) in zip(spans, spans[1:])]
+    head = text[: spans[0][0]]
+    tail = text[spans[-1][1] :]
+    if len(shares) != len(spans):
+        gap = gaps[-1] if gaps else _gap_after_one(text, *spans[0])
+        if gaps and _has_notes(head, gaps):
             raise ValueError("the number of shares in the key file cannot change, because there are notes between them")
-        gaps += [_renumbered(gap, step) for step in range(1, len(shares) - len(places) + 1)]
-    words = [_encoded(share, text[slice(*places[0])]) for share in shares]
-    return (
-        text[: places[0][0]]
-        + words[0]
-        + "".join(gap + word for gap, word in zip(gaps, words[1:]))
-        + text[places[-1][1] :]
-    )
+        gaps += [_renumbered(gap, step) for step in range(1, len(shares) - len(spans) + 1)]
+    old_share = text[slice(*spans[0])]
+    words = [_encoded(share, old_share) for share in shares]
+    later_shares = "".join(gap + word for gap, word in zip(gaps, words[1:]))
+    return head + words[0] + later_shares + tail
 
 
 def _has_notes(head: str, gaps: t.Sequence[str]) -> bool:
@@ -148,15 +167,19 @@ def _has_notes(head: str, gaps: t.Sequence[str]) -> bool:
     `head` is the text before the first share, and `gaps` are the texts between the shares. They count as notes if they
     contain comments or extra lines, or differ in more than numbers.
     """
-    first, *others = (re.sub(r"\d+", "", part) for part in (head, *gaps))
-    lines_differ = "\n" in others[0] and first.rpartition("\n")[2] != others[0].rpartition("\n")[2]
-    return len(set(others)) > 1 or lines_differ or re.search(r"#|\n\s*\S.*\n", others[0]) is not None
+    unnumbered_gaps = {re.sub(r"\d+", "", gap) for gap in gaps}
+    if len(unnumbered_gaps) > 1:
+        return True
+    gap = unnumbered_gaps.pop()
+    first_label = re.sub(r"\d+", "", head).rpartition("\n")[2]
+    later_label = gap.rpartition("\n")[2]
+    if "\n" in gap and first_label != later_label:
+        return True
+    return re.search(r"#|\n\s*\S.*\n", gap) is not None
 
 
 def _gap_after_one(text: str, start: int, end: int) -> str:
-    """Return the text to insert before a second key share in a file that has only one, so that its line looks like that
-    of the first.
-    """
+    """Return the text to insert before a second key share, so that its line looks like that of the only one."""
     before = text[text.rfind("\n", 0, start) + 1 : start]
     if not re.search(r"\d|^[\s-]*$", ESCAPES.sub("", before)):
         raise ValueError(
@@ -167,4 +190,10 @@ def _gap_after_one(text: str, start: int, end: int) -> str:
 
 def _renumbered(gap: str, step: int) -> str:
     """Add `step` to each number in a label such as `Unseal Key 5: `, except to those in terminal colour codes."""
-    return re.sub(rf"{ESCAPES.pattern}|(\d+)", lambda found: str(int(found[1]) + step) if found[1] else found[0], gap)
+
+    def renumber(match: re.Match[str]) -> str:
+        if match[1]:
+            return str(int(match[1]) + step)
+        return match[0]
+
+    return re.sub(rf"{ESCAPES.pattern}|(\d+)", renumber, gap)

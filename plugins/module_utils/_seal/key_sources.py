@@ -56,7 +56,9 @@ def share_bytes(share: str) -> bytes | None:
             content = base64.b64decode(text, validate=True)
         except (binascii.Error, ValueError):
             return None
-    return content if SHORTEST_SHARE <= len(content) <= LONGEST_SHARE and len(text.split()) == 1 else None
+    if SHORTEST_SHARE <= len(content) <= LONGEST_SHARE and len(text.split()) == 1:
+        return content
+    return None
 
 
 def shares_in(content: bytes | None) -> list[str]:
@@ -72,9 +74,10 @@ def shares_in(content: bytes | None) -> list[str]:
     if values is None:
         words = _words(_text_of(content))
         shares = [word for word in words if share_bytes(word)]
-        return (
-            shares if shares and not any(LIKE_SHARE.fullmatch(word) for word in words if word not in shares) else words
-        )
+        has_damaged_share = any(LIKE_SHARE.fullmatch(word) for word in words if word not in shares)
+        if has_damaged_share or not shares:
+            return words
+        return shares
     for name in (*UNSEAL_KEY_FIELDS, *RECOVERY_KEY_FIELDS):
         if values.get(name):
             return [str(share).strip() for share in values[name]]
@@ -97,14 +100,16 @@ def _words(text: str) -> list[str]:
     """Split non-JSON text into words, dropping quotes, commas and variable names."""
     if any(line.lstrip().startswith("{") for line in text.splitlines()):
         return []
-    found = [word for word in re.split(r"[\s,;\"'\[\]]+", text) if word]
-    return [bare for word in found for bare in [word if LIKE_SHARE.fullmatch(word) else NAMED.sub("", word)] if bare]
+    words = []
+    for part in re.split(r"[\s,;\"'\[\]]+", text):
+        without_name = part if LIKE_SHARE.fullmatch(part) else NAMED.sub("", part)
+        if without_name:
+            words.append(without_name)
+    return words
 
 
-def fault_of(content: bytes | None, wanted: str) -> str:
-    """Return the phrase "contains no `wanted`" for an error message, with the reason if `content` is empty or invalid
-    JSON.
-    """
+def describe_missing(content: bytes | None, wanted: str) -> str:
+    """Return the phrase "contains no `wanted`", with the reason if `content` is empty or invalid JSON."""
     text = _text_of(content)
     reason = "" if text.strip() else " (it is empty)"
     if opening := JSON_OPENING.search(text):
@@ -156,13 +161,11 @@ def from_file(path: str) -> bytes:
 
 def saved_key_files(directories: t.Iterable[str], ending: str = "keys.json") -> list[str]:
     """Return the key files that the playbooks have saved for old snapshots in these directories, the oldest first."""
-    found = {
-        path
-        for directory in directories
-        for path in glob.glob(f"{glob.escape(directory)}/*.{ending}")
-        if os.path.isfile(path)
-    }
-    return sorted(found, key=os.path.getmtime)
+    paths: set[str] = set()
+    for directory in directories:
+        matches = glob.glob(f"{glob.escape(directory)}/*.{ending}")
+        paths.update(path for path in matches if os.path.isfile(path))
+    return sorted(paths, key=os.path.getmtime)
 
 
 def from_command(argv: t.Sequence[str]) -> bytes | None:
@@ -176,15 +179,18 @@ def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
     Raises KeyStoreError if the command fails.
     """
     try:
-        done = subprocess.run([*argv, verb], input=data, capture_output=True, timeout=COMMAND_TIMEOUT, check=False)
+        process = subprocess.run([*argv, verb], input=data, capture_output=True, timeout=COMMAND_TIMEOUT, check=False)
     except OSError as exc:
         raise KeyStoreError(f"{argv[0]} {verb} failed: {exc.strerror}") from exc
     except subprocess.TimeoutExpired:
         raise KeyStoreError(f"{argv[0]} {verb} timed out after {COMMAND_TIMEOUT} s") from None
-    if done.returncode != 0:
-        hint = "; if nothing is stored yet, it must print nothing and exit with status 0" if verb == "read" else ""
-        raise KeyStoreError(f"{argv[0]} {verb} failed with status {done.returncode}{hint}")
-    return done.stdout
+    if process.returncode != 0:
+        if verb == "read":
+            hint = "; if nothing is stored yet, it must print nothing and exit with status 0"
+        else:
+            hint = ""
+        raise KeyStoreError(f"{argv[0]} {verb} failed with status {process.returncode}{hint}")
+    return process.stdout
 
 
 def parsed(content: bytes | None) -> dict[str, t.Any] | None:
@@ -195,7 +201,9 @@ def parsed(content: bytes | None) -> dict[str, t.Any] | None:
     except ValueError:
         span = json_span(text)
         if span is None:
-            return _printed(text) if KEY_LABEL.search(text) else _yaml(text) or _printed(text)
+            if KEY_LABEL.search(text):
+                return _printed(text)
+            return _yaml(text) or _printed(text)
         values = json.loads(text[span])
     if isinstance(values, list) and values and all(isinstance(value, str) for value in values):
         return {"keys_base64": values}
@@ -206,7 +214,8 @@ def json_span(text: str) -> slice | None:
     """Find the JSON object with keys or a token among other lines. Return None unless there is exactly one."""
     if any(map(UNEDITED_KEY.fullmatch, text.splitlines())):
         return None  # This is the text of `operator init`, and the JSON is a note.
-    spans, end = [], 0
+    spans = []
+    end = 0
     for opening in JSON_OPENING.finditer(text):
         start = opening.end() - 1
         if start < end:
@@ -236,7 +245,9 @@ def _yaml(text: str) -> dict[str, t.Any] | None:
             fields.setdefault(name, []).extend(keys)
         elif any(_length(word) == KEY_LENGTHS[1] for word in _key_words(value)):
             return None  # These are notes, with keys under other names too.
-    return {**fields, "root_token": _root_token(text)} if any(fields.values()) else None
+    if not any(fields.values()):
+        return None
+    return {**fields, "root_token": _root_token(text)}
 
 
 def _printed(text: str) -> dict[str, t.Any] | None:
@@ -252,7 +263,9 @@ def _printed(text: str) -> dict[str, t.Any] | None:
     token = _root_token(text)
     if not token and not any(keys.values()):
         return None
-    shares = keys["unseal" if keys["unseal"] or not keys["recovery"] else "recovery"]
+    shares = keys["unseal"]
+    if not shares and keys["recovery"]:
+        shares = keys["recovery"]
     count = PRINTED_COUNT.search(text)
     if not count or len(shares) < int(count[1]):
         shares += _unlabelled_keys(lines, shares)
@@ -308,7 +321,9 @@ def _root_token(text: str) -> str:
 
 def _text_of(content: bytes | None) -> str:
     """Decode `content`, dropping a byte order mark and terminal colour codes."""
-    return ESCAPES.sub("", (content or b"").decode(json.detect_encoding(content or b""), "replace")).lstrip("\ufeff")
+    content = content or b""
+    text = content.decode(json.detect_encoding(content), "replace")
+    return ESCAPES.sub("", text).lstrip("\ufeff")
 
 
 def seal_key_in(content: bytes) -> bytes:
@@ -316,7 +331,9 @@ def seal_key_in(content: bytes) -> bytes:
     if len(content) == 32:
         return content
     text = _text_of(content).strip().replace("-", "+").replace("_", "/")
-    key = share_bytes(text + "=" * (len(text) == 43)) or b""
+    if len(text) == 43:  # This is base64 without its padding.
+        text += "="
+    key = share_bytes(text) or b""
     return key if len(key) == 32 else b""
 
 
@@ -325,7 +342,9 @@ def seal_key_from_file(path: str) -> bytes:
 
     Raises KeyStoreError if the file has no valid key.
     """
-    key = seal_key_in(from_file(path)) if path else b""
-    if path and not key:
+    if not path:
+        return b""
+    key = seal_key_in(from_file(path))
+    if not key:
         raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, as they are, in hexadecimal or in base64")
     return key

@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     call,
-    fault_of,
+    describe_missing,
     from_command,
     parsed,
     shares_in,
@@ -68,7 +68,8 @@ class FileKeyStore:
                 os.makedirs(self._directory, mode=0o700, exist_ok=True)
             flags = os.O_RDWR | os.O_CREAT if change else os.O_RDONLY
             self._lock = os.open(f"{self.path}.lock", flags | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
-            fcntl.flock(self._lock, (fcntl.LOCK_EX if change else fcntl.LOCK_SH) | fcntl.LOCK_NB)
+            lock_type = fcntl.LOCK_EX if change else fcntl.LOCK_SH
+            fcntl.flock(self._lock, lock_type | fcntl.LOCK_NB)
             self._exclusive = change
         except BlockingIOError:
             self.release()
@@ -80,7 +81,8 @@ class FileKeyStore:
         """Release the lock that keeps other runs from changing the key file."""
         if self._lock >= 0:
             os.close(self._lock)
-        self._lock, self._exclusive = -1, False
+        self._lock = -1
+        self._exclusive = False
 
     def servers(self) -> list[str]:
         """Return the API addresses of the cluster that this store belongs to, or [] if they are unknown."""
@@ -102,16 +104,15 @@ class FileKeyStore:
             raise KeyStoreError(f"{self.path}.lock cannot be written: {exc.strerror}") from exc
 
     def read(self) -> bytes | None:
-        """Return the stored `sys/init` response, which has the unseal keys and the root token, or None if there is
-        none.
+        """Return the stored `sys/init` response, with the unseal keys and the root token, or None.
 
         This includes a response that a killed run wrote to `PATH.pending` but did not rename. With the exclusive lock,
         the rename is completed.
         """
         if os.path.lexists(self.path):
             return _bytes(self.path)
-        waiting = _bytes(self.pending)
-        if not parsed(waiting):
+        pending_response = _bytes(self.pending)
+        if not parsed(pending_response):
             return None
         if self._exclusive:
             try:
@@ -121,12 +122,10 @@ class FileKeyStore:
                 raise KeyStoreError(
                     f"{self.pending} holds the unseal keys and could not be renamed: {exc.strerror}"
                 ) from exc
-        return waiting
+        return pending_response
 
     def interrupted(self) -> bool:
-        """Return whether an earlier run began to initialise a server, but never finished storing its unseal keys in
-        this file.
-        """
+        """Return whether an earlier run began to initialise a server, but never finished storing its unseal keys."""
         return os.path.lexists(self.pending) and not os.path.lexists(self.path)
 
     def prepare(self) -> None:
@@ -146,59 +145,65 @@ class FileKeyStore:
                     "initialised"
                 )
             if os.path.lexists(self.path):
-                raise KeyStoreError(f"{self._useless()}; nothing was initialised")
+                raise KeyStoreError(f"{self._no_keys_message()}; nothing was initialised")
             if parsed(_bytes(self.pending)):
                 raise KeyStoreError(
                     f"{self.pending} holds unseal keys already, which are never overwritten; nothing was initialised"
                 )
-            with contextlib.suppress(FileNotFoundError):
-                os.unlink(self.pending)
-            self._fd = os.open(self.pending, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
-            os.fchmod(self._fd, 0o600)
-            blank = b" " * RESERVED_BYTES
-            os.pwrite(self._fd, blank, 0)
-            os.fsync(self._fd)
-            _sync_directory(self.pending)
-            if _bytes(self.pending) != blank:
-                raise KeyStoreError(
-                    f"unseal keys could not be stored in {self.pending}: test data did not read back as it was "
-                    "written; nothing was initialised"
-                )
+            self._create_pending()
         except OSError as exc:
             self.abandon()
             raise KeyStoreError(
                 f"unseal keys could not be stored in {self.path}: {exc.strerror}; nothing was initialised"
             ) from exc
 
-    def keep(self, answer: bytes) -> None:
+    def _create_pending(self) -> None:
+        """Create `PATH.pending`, reserve its space on disk, and read it back. The file stays open."""
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(self.pending)
+        self._fd = os.open(self.pending, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
+        os.fchmod(self._fd, 0o600)
+        padding = b" " * RESERVED_BYTES
+        os.pwrite(self._fd, padding, 0)
+        os.fsync(self._fd)
+        _sync_directory(self.pending)
+        if _bytes(self.pending) != padding:
+            raise KeyStoreError(
+                f"unseal keys could not be stored in {self.pending}: test data did not read back as it was "
+                "written; nothing was initialised"
+            )
+
+    def keep(self, response: bytes) -> None:
         """Write the `sys/init` response to `PATH.pending`, sync that file and rename it to `PATH`.
 
         Raises KeyStoreError on failure. The message names the file that then holds the unseal keys.
         """
         try:
-            if os.pwrite(self._fd, answer, 0) != len(answer):
+            if os.pwrite(self._fd, response, 0) != len(response):
                 raise OSError(0, "only part of the response with the unseal keys reached the file")
             os.fsync(self._fd)
-            os.ftruncate(self._fd, len(answer))
+            os.ftruncate(self._fd, len(response))
             os.fsync(self._fd)
-            held = self._holds_pending()
+            is_in_place = self._holds_pending()
         except OSError as exc:
-            raise _rescued(
-                answer, self._directory, f"{self.pending} could not be written ({exc.strerror})", self.path
-            ) from exc
-        if not held:
-            raise _rescued(
-                answer, self._directory, f"the key file {self.pending} was removed by another program", self.path
-            )
+            reason = f"{self.pending} could not be written ({exc.strerror})"
+            raise _rescued(response, self._directory, reason, self.path) from exc
+        if not is_in_place:
+            reason = f"the key file {self.pending} was removed by another program"
+            raise _rescued(response, self._directory, reason, self.path)
+        self._rename_pending()
+
+    def _rename_pending(self) -> None:
+        """Rename `PATH.pending` to `PATH` durably, and close it."""
         try:
             if os.path.lexists(self.path):
                 raise OSError(0, "the key file exists already, and is never overwritten")
             os.replace(self.pending, self.path)
             _sync_directory(self.path)
         except OSError as exc:
-            where = self.pending if self._holds_pending() else self.path
+            key_file = self.pending if self._holds_pending() else self.path
             raise KeyStoreError(
-                f"the server is initialised, and its unseal keys and root token are in {where}, which could not be "
+                f"the server is initialised, and its unseal keys and root token are in {key_file}, which could not be "
                 f"renamed to {self.path}: {exc.strerror}; keep that file, remove the cause, and run again"
             ) from exc
         finally:
@@ -212,7 +217,10 @@ class FileKeyStore:
         if error := self._location_error():
             return error
         if shares_in(self.read()):
-            owners = f"those of {', '.join(self.servers())}" if self.servers() else "maybe those of another cluster"
+            if self.servers():
+                owners = f"those of {', '.join(self.servers())}"
+            else:
+                owners = "maybe those of another cluster"
             return (
                 f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a "
                 "place of its own, with holdfast_home or another holdfast_cluster_name; move the file away only if the "
@@ -220,12 +228,12 @@ class FileKeyStore:
                 "see Rebuild a lost cluster in docs/backup-and-restore.md"
             )
         if os.path.lexists(self.path):
-            return self._useless()
-        place = self._directory
-        while not os.path.lexists(place):
-            place = os.path.dirname(place)
-        if not os.path.isdir(place) or not os.access(place, os.W_OK | os.X_OK):
-            return f"unseal keys could not be stored in {self.path}: {place} is not a directory that can be written"
+            return self._no_keys_message()
+        ancestor = self._directory
+        while not os.path.lexists(ancestor):
+            ancestor = os.path.dirname(ancestor)
+        if not os.path.isdir(ancestor) or not os.access(ancestor, os.W_OK | os.X_OK):
+            return f"unseal keys could not be stored in {self.path}: {ancestor} is not a directory that can be written"
         return ""
 
     def abandon(self) -> None:
@@ -239,24 +247,20 @@ class FileKeyStore:
     def _directory(self) -> str:
         return os.path.dirname(os.path.abspath(self.path))
 
-    def _useless(self) -> str:
+    def _no_keys_message(self) -> str:
         """Return the error message for a key file that exists but holds no unseal keys.
 
         It may be damaged, so it is never overwritten.
         """
-        return (
-            f"{self.path} {fault_of(_bytes(self.path), 'unseal keys')}: restore it, or move it away if it is no longer "
-            "needed"
-        )
+        problem = describe_missing(_bytes(self.path), "unseal keys")
+        return f"{self.path} {problem}: restore it, or move it away if it is no longer needed"
 
     def _location_error(self) -> str:
-        way_out = "use shares_command (in the playbooks: holdfast_shares_command)"
-        return _ephemeral.write_error(self.path, self._allow_ephemeral, way_out)
+        advice = "use shares_command (in the playbooks: holdfast_shares_command)"
+        return _ephemeral.write_error(self.path, self._allow_ephemeral, advice)
 
     def _holds_pending(self) -> bool:
-        """Return whether `PATH.pending` is still the file that `prepare` created for the unseal keys, and was not
-        removed or replaced.
-        """
+        """Return whether `PATH.pending` is still the file that `prepare` created, and was not removed or replaced."""
         if self._fd < 0:
             return False
         try:
@@ -317,21 +321,21 @@ class CommandKeyStore:
                 "initialised"
             )
 
-    def keep(self, answer: bytes) -> None:
+    def keep(self, response: bytes) -> None:
         """Store the `sys/init` response through the command, and verify it by reading it back, with retries.
 
         If all attempts fail, save it to a private file and raise a KeyStoreError that names the file.
         """
         for pause in (*STORE_PAUSES, 0):
             try:
-                call(self._argv, "store", answer)
-                if self.read() == answer.strip():
+                call(self._argv, "store", response)
+                if self.read() == response.strip():
                     return
                 reason = f"{self._argv[0]} did not return the data it was given"
             except KeyStoreError as exc:
                 reason = str(exc)
             time.sleep(pause)
-        raise _rescued(answer, os.path.expanduser("~"), reason, f"{self._argv[0]} store")
+        raise _rescued(response, os.path.expanduser("~"), reason, f"{self._argv[0]} store")
 
     def abandon(self) -> None:
         """Do nothing after a failed initialisation.
@@ -340,8 +344,7 @@ class CommandKeyStore:
         """
 
     def _lock_program(self) -> None:
-        """Lock the executable of the key store command, so that only one run on this machine initialises a cluster with
-        it at a time.
+        """Lock the command's executable, so that one run on this machine at a time initialises a cluster with it.
 
         If the executable cannot be opened, the run continues without a lock.
         """
@@ -383,7 +386,7 @@ class NoKeyStore:
     def prepare(self) -> None:
         """Do nothing, because there is no storage to test."""
 
-    def keep(self, answer: bytes) -> None:
+    def keep(self, response: bytes) -> None:
         """Do nothing, because the module returns the `sys/init` response in its result instead of storing it."""
 
     def abandon(self) -> None:
@@ -393,7 +396,7 @@ class NoKeyStore:
 KeyStore = t.Union[FileKeyStore, CommandKeyStore, NoKeyStore]
 
 
-def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStoreError:
+def _rescued(response: bytes, directory: str, reason: str, destination: str) -> KeyStoreError:
     """Save a `sys/init` response that the key store failed to store to a fallback file with mode 0600.
 
     Return an error that names this file, or that says that the keys are lost if no file could be written.
@@ -402,7 +405,7 @@ def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStore
         try:
             fd, path = tempfile.mkstemp(prefix="holdfast-init-", suffix=".json", dir=candidate)
             with os.fdopen(fd, "wb") as stream:
-                stream.write(answer)
+                stream.write(response)
                 stream.flush()
                 os.fsync(fd)
             _sync_directory(path)
@@ -410,7 +413,7 @@ def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStore
             continue
         return KeyStoreError(
             f"the server is initialised, but {reason}; its unseal keys and root token are in {path} instead (mode "
-            f"0600): give them to {place}, remove that file, and run again"
+            f"0600): give them to {destination}, remove that file, and run again"
         )
     return KeyStoreError(
         f"the server is initialised, but {reason}, and no other file could be written: its unseal keys are lost, and "

@@ -19,7 +19,8 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
-KEY, MESSAGE = "PUBLIC KEY BLOCK", "MESSAGE"
+KEY = "PUBLIC KEY BLOCK"
+MESSAGE = "MESSAGE"
 PASSPHRASE_TIMEOUT_S = 300  # seconds to allow for typing a passphrase
 
 
@@ -52,12 +53,14 @@ def message(encrypted: str) -> str:
 
 def _crc24(content: bytes) -> int:
     """Return the armour checksum (RFC 4880, 6.1). GnuPG 2.2 rejects some messages without it."""
-    found = 0xB704CE
+    checksum = 0xB704CE
     for byte in content:
-        found ^= byte << 16
+        checksum ^= byte << 16
         for _bit in range(8):
-            found = (found << 1) ^ (0x1864CFB if found & 0x800000 else 0)
-    return found & 0xFFFFFF
+            checksum <<= 1
+            if checksum & 0x1000000:
+                checksum ^= 0x1864CFB
+    return checksum & 0xFFFFFF
 
 
 def is_message(content: bytes | None) -> bool:
@@ -69,7 +72,7 @@ def decrypted(content: bytes, source: str) -> bytes:
     """Decrypt a message with GnuPG, which may prompt for a passphrase. Raises KeyStoreError."""
     command = ("gpg", "--quiet", "--decrypt")
     try:
-        done = subprocess.run(command, input=content, capture_output=True, timeout=PASSPHRASE_TIMEOUT_S, check=False)
+        process = subprocess.run(command, input=content, capture_output=True, timeout=PASSPHRASE_TIMEOUT_S, check=False)
     except FileNotFoundError:
         raise KeyStoreError(
             f"{source} is encrypted with PGP, and there is no gpg here to decrypt it: install GnuPG"
@@ -78,10 +81,11 @@ def decrypted(content: bytes, source: str) -> bytes:
         raise KeyStoreError(
             f"{source} was not decrypted in {PASSPHRASE_TIMEOUT_S} s: gpg waited for a passphrase"
         ) from None
-    if done.returncode != 0:
-        reason = "".join(done.stderr.decode("utf-8", "replace").strip().splitlines()[-1:]).replace("gpg: ", "", 1)
+    if process.returncode != 0:
+        error_lines = process.stderr.decode("utf-8", "replace").strip().splitlines()
+        reason = error_lines[-1].replace("gpg: ", "", 1) if error_lines else ""
         raise KeyStoreError(f"gpg cannot decrypt {source}: {reason}")
-    return done.stdout
+    return process.stdout
 
 
 def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> list[str]:
@@ -89,9 +93,8 @@ def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> lis
     paths = files(directory, keys)
     os.makedirs(directory, mode=0o700, exist_ok=True)
     for path, share in zip(paths, shares):
-        with os.fdopen(
-            os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600), "w", encoding="ascii"
-        ) as stream:
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
+        with os.fdopen(descriptor, "w", encoding="ascii") as stream:
             stream.write(message(share))
             stream.flush()
             os.fsync(stream.fileno())
@@ -99,8 +102,7 @@ def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> lis
 
 
 def files(directory: str, keys: t.Sequence[str]) -> list[str]:
-    """Return the path in `directory` for each key holder's encrypted key share, named after their PGP key file in
-    `keys`.
+    """Return the path in `directory` for each encrypted key share, named after its PGP key file in `keys`.
 
     If two names clash, the name of the key's directory is added. If they still clash, they are numbered.
     """
@@ -114,9 +116,7 @@ def files(directory: str, keys: t.Sequence[str]) -> list[str]:
 
 
 def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) -> None:
-    """Raise KeyStoreError if an encrypted key share would overwrite a file in `directory`, or be lost with the
-    container of an AWX job.
-    """
+    """Raise KeyStoreError if a key share would overwrite a file, or be lost with the container of an AWX job."""
     _ephemeral.check(directory, allow_ephemeral)
     for path in files(directory, keys):
         if os.path.lexists(path):
@@ -129,7 +129,8 @@ def _unarmoured(content: bytes, kind: str) -> bytes:
     """Decode an ASCII-armoured block of this `kind`, or return b"" if there is none."""
     lines = [line.strip() for line in content.decode("ascii", "replace").splitlines()]
     try:
-        begin, end = lines.index(f"-----BEGIN PGP {kind}-----"), lines.index(f"-----END PGP {kind}-----")
+        begin = lines.index(f"-----BEGIN PGP {kind}-----")
+        end = lines.index(f"-----END PGP {kind}-----")
         body = lines[lines.index("", begin) + 1 : end]
         return base64.b64decode("".join(line for line in body if not line.startswith("=")), validate=True)
     except (ValueError, binascii.Error):

@@ -38,19 +38,20 @@ BEFORE = "before-rekey-"  # the prefix of files with replaced keys
 
 
 class KeyLocation:
-    """The place where a cluster's unseal keys or recovery keys are stored: a file, or a command that accepts `read` and
-    `store`.
-    """
+    """The store of a cluster's unseal or recovery keys: a file, or a command that accepts `read` and `store`."""
 
     def __init__(self, path: str, argv: t.Sequence[str]) -> None:
-        self._path, self._argv = path, argv
+        self._path = path
+        self._argv = argv
 
     @property
     def place(self) -> str:
         return self._path or self._argv[0]
 
     def read(self) -> bytes:
-        return (from_command(self._argv) or b"") if self._argv else from_file(self._path)
+        if self._argv:
+            return from_command(self._argv) or b""
+        return from_file(self._path)
 
     def check_writable(self) -> None:
         """Raise KeyStoreError if the file's replacement could not be encrypted, or its directory is not writable."""
@@ -85,30 +86,32 @@ def _rewrite(path: str, content: bytes) -> None:
     """Replace a file, following symbolic links. It keeps its owner, and also its mode unless other users had access."""
     target = os.path.realpath(path)
     try:
-        before = os.stat(target)
+        old_status = os.stat(target)
     except OSError as exc:
         raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
     _secret_files.write(target, content)
     with contextlib.suppress(OSError):  # On failure, the file stays private.
-        os.chown(target, before.st_uid, before.st_gid)
-        if not before.st_mode & 0o007:
-            os.chmod(target, before.st_mode & 0o770)
+        os.chown(target, old_status.st_uid, old_status.st_gid)
+        if not old_status.st_mode & 0o007:
+            os.chmod(target, old_status.st_mode & 0o770)
 
 
 class Rekey:
     """A client for the leader's rekey endpoints. `base` is their path, which depends on the product and the seal."""
 
     def __init__(self, leader: Client, base: str, automatic: bool) -> None:
-        self.leader, self.automatic, self._base = leader, automatic, base
+        self.leader = leader
+        self.automatic = automatic
+        self._base = base
 
     def under_way(self) -> str:
         """Return the nonce of the rekey in progress, or "" if there is none."""
         state = self.leader.get(f"{self._base}/init").data
         return str(state.get("nonce") or "") if state.get("started") else ""
 
-    def begin(self, wish: t.Mapping[str, t.Any]) -> str:
+    def begin(self, request: t.Mapping[str, t.Any]) -> str:
         """Start a rekey and return its nonce."""
-        return str(self.leader.put(f"{self._base}/init", wish).data["nonce"])
+        return str(self.leader.put(f"{self._base}/init", request).data["nonce"])
 
     def cancel(self, nonce: str) -> None:
         """Cancel the rekey. The old keys stay valid, even if new ones were waiting for verification."""
@@ -119,17 +122,16 @@ class Rekey:
 
         With `verify`, they are the new shares, to be verified. Raises Refused if they are too few or wrong.
         """
+        endpoint = "verify" if verify else "update"
         for share in shares:
             try:
-                answer = self.leader.put(
-                    f"{self._base}/{'verify' if verify else 'update'}", {"key": share, "nonce": nonce}
-                ).data
+                response = self.leader.put(f"{self._base}/{endpoint}", {"key": share, "nonce": nonce}).data
             except Forbidden:
                 raise
             except ApiError as exc:
                 raise Refused(f"the cluster does not accept these key shares: {exc}") from exc
-            if answer.get("complete"):
-                return answer
+            if response.get("complete"):
+                return response
         raise Refused(f"for the rekey, the cluster needs more key shares than the {len(shares)} given")
 
     def takes(self, shares: t.Sequence[str]) -> bool:
@@ -152,58 +154,51 @@ class Rekey:
 
 def rekey(
     job: Rekey,
-    kept: KeyLocation,
-    place: str,
-    wish: t.Mapping[str, t.Any],
+    location: KeyLocation,
+    directory: str,
+    request: t.Mapping[str, t.Any],
     force: bool = False,
     earlier: t.Sequence[str] = (),
 ) -> tuple[dict[str, t.Any], str]:
     """Replace the cluster's unseal keys or recovery keys.
 
-    Return the server's response with the new keys, and the path of the backup of the old keys in the directory `place`.
+    Return the server's response with the new keys, and the path of the backup of the old keys in `directory`.
 
-    - `wish`: the request body. With PGP keys, the new keys take effect immediately, because only their holders could
+    - `request`: the request body. With PGP keys, the new keys take effect immediately, because only their holders could
       verify them.
     - `force`: also cancel someone else's rekey. A rekey from an interrupted run is always cancelled and redone.
     - `earlier`: other directories where an interrupted run may have saved the old keys.
 
     Raises RaftError. The old keys are then still valid, unless the message says otherwise.
     """
-    saved = [path for path in saved_key_files([place, *earlier]) if os.path.basename(path).startswith(BEFORE)]
+    backups = [path for path in saved_key_files([directory, *earlier]) if os.path.basename(path).startswith(BEFORE)]
     # The time in the name comes first, because git does not preserve modification times.
-    saved.sort(key=lambda path: os.path.basename(path).rpartition("-")[0])
-    if not _plain(kept.read()):
-        what = "recovery" if job.automatic else "unseal"
+    backups.sort(key=lambda path: os.path.basename(path).rpartition("-")[0])
+    if not _unencrypted_shares(location.read()):
+        key_type = "recovery" if job.automatic else "unseal"
         raise KeyStoreError(
-            f"{kept.place} has no {what} keys that can be used: they are missing, or encrypted for their key holders; "
-            "nothing was changed"
+            f"{location.place} has no {key_type} keys that can be used: they are missing, or encrypted for their key "
+            "holders; nothing was changed"
         )
-    other = job.under_way()
-    if other and not force and not any(path.endswith(f"-{other[:8]}.keys.json") for path in saved):
-        raise Refused(
-            "someone else has a rekey of this cluster in progress; nothing was changed. Let them finish, or cancel "
-            "their attempt with force (in the playbook: holdfast_force=true)"
-        )
-    if other:
-        job.cancel(other)
-    content = _valid(job, kept, saved)
-    check_replaceable(content, kept.place, wish["secret_shares"], wish["secret_threshold"])
-    verified = not wish.get("pgp_keys")
-    nonce = job.begin({**wish, "require_verification": verified, "backup": not verified})
-    before = os.path.join(place, f"{BEFORE}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{nonce[:8]}.keys.json")
+    _cancel_running_rekey(job, backups, force)
+    content = _accepted_content(job, location, backups)
+    check_replaceable(content, location.place, request["secret_shares"], request["secret_threshold"])
+    verified = not request.get("pgp_keys")
+    nonce = job.begin({**request, "require_verification": verified, "backup": not verified})
+    timestamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    backup_path = os.path.join(directory, f"{BEFORE}{timestamp}-{nonce[:8]}.keys.json")
     try:
-        kept.back_up(before, content)
-        answer = dict(job.give(_plain(content), nonce))
+        location.back_up(backup_path, content)
+        response = dict(job.give(_unencrypted_shares(content), nonce))
     except RaftError:
-        _forget(job, nonce, before)
+        _forget(job, nonce, backup_path)
         raise
-    new = replace_shares(
-        content, [base64.b64decode(share) for share in answer["keys_base64"]], wish["secret_threshold"]
-    )
+    new_shares = [base64.b64decode(share) for share in response["keys_base64"]]
+    new_content = replace_shares(content, new_shares, request["secret_threshold"])
     try:
-        kept.store(new)
+        location.store(new_content)
         if verified:
-            job.give(_plain(new), answer["verification_nonce"], verify=True)
+            job.give(_unencrypted_shares(new_content), response["verification_nonce"], verify=True)
     except RaftError as exc:
         if not verified:
             raise KeyStoreError(
@@ -211,43 +206,57 @@ def rekey(
                 "the key holders can decrypt: retrieve it immediately with operator rotate-keys -backup-retrieve, or "
                 "operator rekey on Vault"
             ) from exc
-        _undo(job, kept, content, new, before, exc)
-    return answer, before
+        _undo(job, location, content, new_content, backup_path, exc)
+    return response, backup_path
 
 
-def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
+def _cancel_running_rekey(job: Rekey, backups: t.Sequence[str], force: bool) -> None:
+    """Cancel a rekey that is in progress. Raise Refused if it is someone else's, unless `force` is set."""
+    nonce = job.under_way()
+    if not nonce:
+        return
+    is_from_interrupted_run = any(path.endswith(f"-{nonce[:8]}.keys.json") for path in backups)
+    if not is_from_interrupted_run and not force:
+        raise Refused(
+            "someone else has a rekey of this cluster in progress; nothing was changed. Let them finish, or cancel "
+            "their attempt with force (in the playbook: holdfast_force=true)"
+        )
+    job.cancel(nonce)
+
+
+def _accepted_content(job: Rekey, location: KeyLocation, backups: t.Sequence[str]) -> bytes:
     """Return the content of the key file whose unseal or recovery keys the cluster accepts now.
 
     This is the stored content, or the latest backup if a run was interrupted before its new keys took effect.
     """
-    content = kept.read()
-    if job.takes(_plain(content)):
+    content = location.read()
+    if job.takes(_unencrypted_shares(content)):
         return content
-    for path in saved[-1:]:
-        before = from_file(path)
-        if job.takes(_plain(before)):
-            return before
+    if backups:
+        latest_backup = from_file(backups[-1])
+        if job.takes(_unencrypted_shares(latest_backup)):
+            return latest_backup
     raise Refused(
-        f"the cluster does not accept the key shares in {kept.place}: they are too few, or another cluster's; nothing "
-        "was changed. If a rekey with PGP keys was interrupted, retrieve the new shares from the server: operator "
-        "rotate-keys -backup-retrieve"
+        f"the cluster does not accept the key shares in {location.place}: they are too few, or another cluster's; "
+        "nothing was changed. If a rekey with PGP keys was interrupted, retrieve the new shares from the server: "
+        "operator rotate-keys -backup-retrieve"
     )
 
 
-def _plain(content: bytes) -> list[str]:
+def _unencrypted_shares(content: bytes) -> list[str]:
     """Return the keys in `content` that are not encrypted."""
     return [share for share in shares_in(content) if share_bytes(share)]
 
 
-def _forget(job: Rekey, nonce: str, before: str) -> None:
+def _forget(job: Rekey, nonce: str, backup_path: str) -> None:
     """Cancel a rekey that changed nothing, and delete its backup of the old keys."""
     with contextlib.suppress(RaftError):
         job.cancel(nonce)
     with contextlib.suppress(OSError):
-        os.unlink(before)
+        os.unlink(backup_path)
 
 
-def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, cause: RaftError) -> None:
+def _undo(job: Rekey, location: KeyLocation, old: bytes, new: bytes, backup_path: str, cause: RaftError) -> None:
     """Recover from a rekey whose new keys could not be stored or verified.
 
     Return normally if the cluster uses the new keys anyway. Otherwise write the old keys back to the key file or
@@ -256,17 +265,17 @@ def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, ca
     try:
         if nonce := job.under_way():
             job.cancel(nonce)
-        elif job.takes(_plain(new)):
+        elif job.takes(_unencrypted_shares(new)):
             return
     except RaftError as exc:
         raise KeyStoreError(
-            f"{cause}. It is not known which shares are valid now ({exc}): the new ones are in {kept.place}, the old "
-            f"ones in {before}. Keep both, and run this again when the cluster has a leader"
+            f"{cause}. It is not known which shares are valid now ({exc}): the new ones are in {location.place}, the "
+            f"old ones in {backup_path}. Keep both, and run this again when the cluster has a leader"
         ) from exc
     try:
-        kept.store(old)
+        location.store(old)
     except RaftError as exc:
         raise KeyStoreError(
-            f"{cause}. The old shares are still valid, but their only copy is in {before}, because {exc}"
+            f"{cause}. The old shares are still valid, but their only copy is in {backup_path}, because {exc}"
         ) from exc
     raise cause

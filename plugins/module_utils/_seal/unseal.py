@@ -33,9 +33,7 @@ OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unsea
 
 
 def opens_by_restart(node: Node) -> bool:
-    """Return whether `node` is initialised and uses auto-unseal, so that it unseals itself at startup and takes no
-    keys.
-    """
+    """Return whether `node` is initialised and uses auto-unseal, so that it unseals at startup without keys."""
     return node.initialized and not takes_shares(node)
 
 
@@ -70,10 +68,14 @@ def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool =
         lambda now: not now.sealed,
         f"{node.url} to be unsealed",
         tolerate=(Unreachable, ApiError),
-        describe=lambda now: (
-            f"sealed, {now.progress} of {now.threshold} shares" if takes_shares(now) else now.seal_warning or "sealed"
-        ),
+        describe=_describe_sealed,
     )
+
+
+def _describe_sealed(node: Node) -> str:
+    if takes_shares(node):
+        return f"sealed, {node.progress} of {node.threshold} shares"
+    return node.seal_warning or "sealed"
 
 
 def submit(client: Client, node: Node, shares: t.Sequence[str]) -> None:
@@ -97,35 +99,39 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
     if afresh:
         client.put("sys/unseal", {"reset": True})
     for position, share in enumerate(shares):
+        request: dict[str, t.Any] = {"key": share}
+        if node.migrates:
+            request["migrate"] = True
         try:
-            answer = client.put("sys/unseal", {"key": share, **({"migrate": True} if node.migrates else {})})
+            response = client.put("sys/unseal", request)
         except ApiError as exc:
             if exc.says(SEAL_MIGRATION_ERROR):
                 return
-            if node.migrates and exc.says(NOT_MIGRATING) and not (now := read_node(client)).migrates:
+            if node.migrates and exc.says(NOT_MIGRATING):
                 # A sealed holdfast server receives the leader's changes, so the migration can end at any moment.
-                if takes_shares(now):
-                    add(client, now, shares[position:])
-                return
+                current = read_node(client)
+                if not current.migrates:
+                    if takes_shares(current):
+                        add(client, current, shares[position:])
+                    return
             if exc.status not in (400, 500):
                 raise
-            if any(exc.says(text) for text in WRONG):
-                raise SharesRefused(
-                    f"{node.url} refused the unseal keys: {'; '.join(exc.errors) or exc.status}; check that they are "
-                    "the unseal keys of this cluster",
-                    status=exc.status,
-                    url=exc.url,
-                ) from exc
-            raise ApiError(
-                f"{node.url} accepted the unseal keys but could not be unsealed: "
-                f"{'; '.join(exc.errors) or exc.status}; look at the log of that server, remove the cause, and run "
-                "again",
-                exc.status,
-                exc.url,
-                exc.errors,
-            ) from exc
-        if not answer.body.get("sealed", True):
+            raise _unseal_error(node.url, exc) from exc
+        if not response.body.get("sealed", True):
             _progress.record(f"unsealed {node.url}")
             return
     if shares:
         _progress.record(f"submitted unseal keys to {node.url}")
+
+
+def _unseal_error(url: str, error: ApiError) -> RaftError:
+    """Return an error that says whether the keys or the server caused an unseal request to fail."""
+    reason = "; ".join(error.errors) or error.status
+    if any(error.says(text) for text in WRONG):
+        message = f"{url} refused the unseal keys: {reason}; check that they are the unseal keys of this cluster"
+        return SharesRefused(message, status=error.status, url=error.url)
+    message = (
+        f"{url} accepted the unseal keys but could not be unsealed: {reason}; look at the log of that server, "
+        "remove the cause, and run again"
+    )
+    return ApiError(message, error.status, error.url, error.errors)

@@ -10,7 +10,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeySt
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import replace_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     damaged_line,
-    fault_of,
+    describe_missing,
     from_command,
     from_file,
     share_bytes,
@@ -121,7 +121,7 @@ def test_the_line_of_a_damaged_printed_key_is_named(value: str) -> None:
 @pytest.mark.parametrize(("text", "line"), [(KUBECTL + INIT_JSON[:40], 4), (f"{INIT_JSON}\n{INIT_JSON}", 9)])
 def test_the_line_of_incomplete_or_repeated_json_is_named(text: str, line: int) -> None:
     assert not shares_in(text.encode())
-    assert f"line {line}," in fault_of(text.encode(), "unseal keys")
+    assert f"line {line}," in describe_missing(text.encode(), "unseal keys")
 
 
 @pytest.mark.parametrize(

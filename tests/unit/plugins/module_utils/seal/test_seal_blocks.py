@@ -14,8 +14,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import HOL
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import (
     Blocks,
     Protection,
+    change_error,
     describe,
-    fault,
     for_rollback,
     is_set_elsewhere,
     missing_settings,
@@ -91,7 +91,7 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
 def test_unsafe_seal_changes_are_reported(
     configured: dict[str, t.Any], wanted: dict[str, t.Any], protection: Protection, force: bool, text: str
 ) -> None:
-    found = fault(blocks(wanted), [blocks(configured)], protection, force)
+    found = change_error(blocks(wanted), [blocks(configured)], protection, force)
     assert (text in found, bool(found)) == (True, bool(text)), found
 
 
