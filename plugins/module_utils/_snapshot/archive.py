@@ -65,7 +65,7 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
     `on_state` receives each chunk of `state.bin`, before the archive is known to be intact.
     """
     hashes: dict[str, str] = {}
-    small: dict[str, bytes] = {}
+    contents: dict[str, bytes] = {}
     size = made = 0
     try:
         with gzip.open(path, "rb") as stream:
@@ -77,19 +77,20 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
                             f"{_unpack_advice(path, member.name)}"
                         )
                     if member.name == "state.bin":
-                        size, made = member.size, int(member.mtime)
-                    hashes[member.name], small[member.name] = _digest(tar, member, on_state)
+                        size = member.size
+                        made = int(member.mtime)
+                    hashes[member.name], contents[member.name] = _digest(tar, member, on_state)
             while stream.read(CHUNK):
                 pass  # gzip verifies its length and checksum only at the end
     except (EOFError, OSError, tarfile.TarError, zlib.error) as exc:
-        raise ArchiveError(
-            _repacked(path) or f"{path} is not a complete snapshot: {exc}; use another copy or snapshot"
-        ) from exc
-    missing = [name for name in MEMBERS if name not in hashes or (name != "state.bin" and not small[name])]
+        message = _repacked(path) or f"{path} is not a complete snapshot: {exc}; use another copy or snapshot"
+        raise ArchiveError(message) from exc
+    present = [name for name, content in contents.items() if content or name == "state.bin"]
+    missing = [name for name in MEMBERS if name not in present]
     if missing:
         raise ArchiveError(f"{path} is not a complete snapshot: {', '.join(missing)} missing")
-    _compare(path, small["SHA256SUMS"], hashes)
-    return dataclasses.replace(_describe(path, small["meta.json"], size, hashes["state.bin"]), made=made)
+    _compare(path, contents["SHA256SUMS"], hashes)
+    return dataclasses.replace(_describe(path, contents["meta.json"], size, hashes["state.bin"]), made=made)
 
 
 def _unpack_advice(path: str, member: str) -> str:
@@ -103,17 +104,18 @@ def _unpack_advice(path: str, member: str) -> str:
 
 
 def _unwrap_gzip(
-    layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MAX_GZIP_LAYERS
+    layer: t.BinaryIO, stack: contextlib.ExitStack, max_layers: int = MAX_GZIP_LAYERS
 ) -> tuple[t.BinaryIO, int, bytes]:
-    """Open up to `most` nested gzip layers.
+    """Open up to `max_layers` nested gzip layers.
 
     Return the rewound inner stream, the number of layers and the first block.
     """
     layers = 0
     head = layer.read(tarfile.BLOCKSIZE)
-    while head.startswith(GZIP) and layers < most:
+    while head.startswith(GZIP) and layers < max_layers:
         layer.seek(0)
-        layer, layers = t.cast(t.BinaryIO, stack.enter_context(gzip.GzipFile(fileobj=layer, mode="rb"))), layers + 1
+        layer = t.cast(t.BinaryIO, stack.enter_context(gzip.GzipFile(fileobj=layer, mode="rb")))
+        layers += 1
         head = layer.read(tarfile.BLOCKSIZE)
     layer.seek(0)
     return layer, layers, head
@@ -121,17 +123,15 @@ def _unwrap_gzip(
 
 @contextlib.contextmanager
 def as_saved(path: str) -> t.Iterator[str]:
-    """Yield `path`, or a temporary copy in the servers' format if the snapshot was gzipped again or unpacked to a
-    tar.
-    """
+    """Yield `path`, or a temporary copy in the servers' format if the snapshot was gzipped again or unpacked."""
     with contextlib.ExitStack() as stack:
         yield _copied(path, stack) or path
 
 
 def temporary_copy(path: str) -> t.IO[bytes]:
     """Open an empty temporary file for a copy of `path`, in the same directory if that is writable."""
-    place = os.path.dirname(os.path.abspath(path))
-    return tempfile.NamedTemporaryFile(prefix=".snapshot-", dir=place if os.access(place, os.W_OK) else None)
+    directory = os.path.dirname(os.path.abspath(path))
+    return tempfile.NamedTemporaryFile(prefix=".snapshot-", dir=directory if os.access(directory, os.W_OK) else None)
 
 
 def _copied(path: str, stack: contextlib.ExitStack) -> str:
@@ -148,40 +148,51 @@ def _copied(path: str, stack: contextlib.ExitStack) -> str:
             packed.seek(0)
             source = _unwrap_gzip(packed, reading, max(0, layers - 1))[0]
             copy = stack.enter_context(temporary_copy(path))
-            left = MAX_EXPANSION * (os.path.getsize(path) + CHUNK)
-            with (
-                contextlib.nullcontext(copy) if layers else gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1)
-            ) as target:
-                while (block := source.read(CHUNK)) and left > 0:
-                    target.write(block)
-                    left -= len(block)
+            limit = MAX_EXPANSION * (os.path.getsize(path) + CHUNK)
+            if layers:
+                _copy_up_to(source, copy.write, limit)
+            else:
+                with gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1) as compressed:
+                    _copy_up_to(source, compressed.write, limit)
             copy.flush()
             return copy.name
     except (EOFError, OSError, zlib.error):
         return ""  # the later verification reports the error
 
 
+def _copy_up_to(source: t.BinaryIO, write: t.Callable[[bytes], int], limit: int) -> None:
+    """Pass the chunks of `source` to `write`, until it ends or `limit` bytes are reached."""
+    while block := source.read(CHUNK):
+        if limit <= 0:
+            return
+        write(block)
+        limit -= len(block)
+
+
 def _repacked(path: str) -> str:
-    """Return advice for a snapshot that was compressed again or unpacked after it was saved, or "" for any other
-    file.
-    """
+    """Return advice for a snapshot that was compressed again or unpacked after it was saved, or else ""."""
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as stack:
             _layer, layers, head = _unwrap_gzip(packed, stack)
     except (EOFError, OSError, zlib.error):
         return ""
-    source, wanted = quote(path), quote(f"{path}.snap")
-    whole = head[257:262] == b"ustar"
-    if whole and not layers:
+    source = quote(path)
+    target = quote(f"{path}.snap")
+    is_tar = head[257:262] == b"ustar"
+    if is_tar and not layers:
         return (
-            f"{path} is a snapshot that was unpacked after it was saved. Pack it again: gzip -c {source} > {wanted}, "
+            f"{path} is a snapshot that was unpacked after it was saved. Pack it again: gzip -c {source} > {target}, "
             "and give that file"
         )
-    steps = ["gzip -dc"] * (layers - whole) + [command for magic, command in UNPACK.items() if head.startswith(magic)]
-    if not steps or not (whole or head.startswith(tuple(UNPACK))):
+    other_commands = [command for magic, command in UNPACK.items() if head.startswith(magic)]
+    if not is_tar and not other_commands:
+        return ""
+    extra_layers = layers - 1 if is_tar else layers
+    steps = ["gzip -dc"] * extra_layers + other_commands
+    if not steps:
         return ""
     steps[0] += f" {source}"
-    return f"{path} was packed again after it was saved. Unpack it: {' | '.join(steps)} > {wanted}, and give that file"
+    return f"{path} was packed again after it was saved. Unpack it: {' | '.join(steps)} > {target}, and give that file"
 
 
 class StopReading(Exception):
@@ -210,23 +221,27 @@ class StateScanner:
         """Process the next chunk of the compressed snapshot, which may have any size."""
         try:
             self._rest += self._unpacker.decompress(piece)
-            while len(self._rest) >= (1 if self._left else tarfile.BLOCKSIZE):
+            while self._rest:
                 if self._left:
                     self._pass_on()
-                else:
+                elif len(self._rest) >= tarfile.BLOCKSIZE:
                     self._open()
+                else:
+                    break
         except (tarfile.TarError, zlib.error):
             raise StopReading from None
 
     def _open(self) -> None:
         self._member = tarfile.TarInfo.frombuf(self._rest[: tarfile.BLOCKSIZE], "utf-8", "surrogateescape")
         self._rest = self._rest[tarfile.BLOCKSIZE :]
-        self._left = -(-self._member.size // tarfile.BLOCKSIZE) * tarfile.BLOCKSIZE
+        padding = -self._member.size % tarfile.BLOCKSIZE
+        self._left = self._member.size + padding
         if self.is_complete:
             raise StopReading
 
     def _pass_on(self) -> None:
-        part, self._rest = self._rest[: self._left], self._rest[self._left :]
+        part = self._rest[: self._left]
+        self._rest = self._rest[self._left :]
         self._left -= len(part)
         if self._member.name == "state.bin":
             self._on_state(part[: self._member.size])
@@ -242,17 +257,18 @@ def _digest(
             f"the snapshot's {member.name} is larger than {SMALL} bytes, which it never is in a valid snapshot"
         )
     source = tar.extractfile(member)
-    digest, kept = hashlib.sha256(), b""
+    digest = hashlib.sha256()
+    content = b""
     while source is not None:
         block = source.read(CHUNK)
         if not block:
             break
         digest.update(block)
         if member.name != "state.bin":
-            kept += block
+            content += block
         elif on_state is not None:
             on_state(block)
-    return digest.hexdigest(), kept
+    return digest.hexdigest(), content
 
 
 def _compare(path: str, sums: bytes, hashes: t.Mapping[str, str]) -> None:

@@ -33,20 +33,26 @@ def compare(
     table = {entry["path"]: entry for entry in stored}
     declared = [name for name, entry in table.items() if entry.get("table") == DECLARED]
     blocks = {f"{device.path}/": device for device in wanted if device.declare and product.declares_audit}
-    if faults := [
-        fault for device in blocks.values() if product == OPENBAO and (fault := _audit.clash(device, table, declared))
-    ]:
+    clashes = []
+    if product == OPENBAO:
+        for device in blocks.values():
+            if clash := _audit.clash(device, table, declared):
+                clashes.append(clash)
+    if clashes:
         raise Refused(
             f"No server could become the leader after a restore of {path}. In that snapshot, "
-            f"{'. Also, '.join(faults)}. Run the playbook build after that change, and restore again. Nothing was sent"
+            f"{'. Also, '.join(clashes)}. Run the playbook build after that change, and restore again. Nothing was sent"
         )
-    warnings = [
-        f"the audit device {device.path}/ is not in the snapshot, so it logs nothing after the restore: "
-        + ("remove declare: false from holdfast_audit, and run" if product.declares_audit else "run")
-        + " the playbook build"
-        for device in wanted
-        if f"{device.path}/" not in (*table, *blocks)
-    ]
+    advice = "run the playbook build"
+    if product.declares_audit:
+        advice = f"remove declare: false from holdfast_audit, and {advice}"
+    warnings = []
+    for device in wanted:
+        name = f"{device.path}/"
+        if name not in table and name not in blocks:
+            warnings.append(
+                f"the audit device {name} is not in the snapshot, so it logs nothing after the restore: {advice}"
+            )
     directories = {device.directory for device in wanted}
     for name, entry in table.items():
         directory = Device.listed(name, entry).directory

@@ -21,7 +21,9 @@ OTHER_KEY = (
 
 def needs_conversion(source: Product | None, target: Product | None) -> bool:
     """Return whether `target` can read a snapshot of `source` only after a conversion."""
-    return source is not None and target is not None and source != target and (source, target) != (VAULT, OPENBAO)
+    if source is None or target is None or source == target:
+        return False
+    return (source, target) != (VAULT, OPENBAO)
 
 
 def check_product(contents: SnapshotContents, url: str, target: Product | None) -> None:
@@ -71,8 +73,9 @@ def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
 
 
 def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> None:
-    """Refuse another OpenBao or Vault cluster's snapshot: restoring it revokes that cluster's leases and rotates its
-    passwords.
+    """Refuse another OpenBao or Vault cluster's snapshot.
+
+    Restoring it revokes that cluster's leases and rotates its passwords.
 
     A snapshot that does not identify its cluster is accepted.
     """

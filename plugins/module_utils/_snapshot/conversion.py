@@ -29,7 +29,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 Report = t.Dict[str, t.Any]
-SHOWN_LOGINS, SHOWN_NAMES = 20, 10
+MAX_LOGINS = 20
+MAX_NAMES = 10
 # It ends a refusal that only needs the operator's consent.
 CONSENT = re.compile(r"; name each (with|in) \S+ to accept that")
 SPEC: _module.Spec = {
@@ -57,22 +58,24 @@ class Converter:
 
         `tokens` and the key file's root token stay valid in the result.
         """
-        params, shares = module.params, _module.shares_of(module)
-        stored = token_in(from_file(params["shares_file"])) if params["shares_file"] else None
-        kept = [token for token in dict.fromkeys([*tokens, stored]) if token and token not in shares]
-        _module.mask(module, kept)
-        opening = (
-            {"keys_base64": contents.prove(shares)}
-            if contents.seal_type == "shamir"
-            else {"seal": _seal(params, contents)}
-        )
+        params = module.params
+        shares = _module.shares_of(module)
+        root_token = token_in(from_file(params["shares_file"])) if params["shares_file"] else None
+        kept_tokens = [token for token in dict.fromkeys([*tokens, root_token]) if token and token not in shares]
+        _module.mask(module, kept_tokens)
+        secrets: dict[str, t.Any] = {}
+        if contents.seal_type == "shamir":
+            secrets["keys_base64"] = contents.prove(shares)
+        else:
+            secrets["seal"] = _seal(params, contents)
+        secrets["tokens"] = kept_tokens
         if not params["converter"]:
             # On the controller, the action plugin installs the program and runs the module again.
             raise Refused(
                 f"converting {contents.path} needs the program holdfast. Name it with the option converter",
                 needs_converter=True,
             )
-        return cls(params["converter"], target, params["leave_behind"], {**opening, "tokens": kept})
+        return cls(params["converter"], target, params["leave_behind"], secrets)
 
     def run(self, source: str, dest: str = "") -> Report:
         """Convert `source` to `dest`, or only examine it without `dest`.
@@ -83,24 +86,29 @@ class Converter:
         command += [f"--leave-behind={name}" for name in self.leave_behind]
         command += [source, dest] if dest else ["--dry-run", source]
         try:
-            done = subprocess.run(
+            process = subprocess.run(
                 command, input=json.dumps(self.secrets), capture_output=True, text=True, errors="replace", check=False
             )
         except OSError as exc:
             raise RaftError(f"the converter {self.program} cannot be started: {exc.strerror}") from exc
         try:
-            report: Report = json.loads(done.stdout)
+            report: Report = json.loads(process.stdout)
         except ValueError:
             report = {}
-        if report and (not done.returncode or report.get("refusals")):
+        if report and (not process.returncode or report.get("refusals")):
             return report
-        reason = "".join(done.stderr.strip().splitlines()[-1:]) or f"{self.program} ended with status {done.returncode}"
+        error_lines = process.stderr.strip().splitlines()
+        if error_lines:
+            reason = error_lines[-1]
+        else:
+            reason = f"{self.program} ended with status {process.returncode}"
         raise RaftError(f"the snapshot cannot be converted for {self.target.name}: {reason}")
 
 
 def _seal(params: t.Mapping[str, t.Any], contents: SnapshotContents) -> dict[str, t.Any]:
     """Return the seal block that opens a snapshot with auto-unseal."""
-    kind, blocks = contents.seal_type, json.loads(params["seal"] or "{}")
+    kind = contents.seal_type
+    blocks = json.loads(params["seal"] or "{}")
     block = dict(blocks.get(kind) or {})
     if kind == "static" and params["seal_key_file"] and not block.get("current_key"):
         block = {
@@ -117,24 +125,25 @@ def _seal(params: t.Mapping[str, t.Any], contents: SnapshotContents) -> dict[str
 
 def describe(report: Report) -> list[str]:
     """Return the lines that tell an operator what moves, what stays behind and who must log in again."""
-    logins = [
-        f"must log in again: {login['kind']} {login['name']} ({login['reason']})"
-        for login in report.get("log_in_again") or ()
-    ]
-    moves = ", ".join(
-        f"{count} {name.replace('_', ' ')}" for name, count in (report.get("moves") or {}).items() if count
-    )
-    kept = report.get("kept_tokens")
-    return [
-        *([f"moves: {moves}"] if moves else []),
-        *(f"left behind: {item['name']} ({item['what'].rstrip('.')})" for item in report.get("left_behind") or ()),
-        *(f"differs: {item['name']} ({item['what'].rstrip('.')})" for item in report.get("findings") or ()),
-        *([] if kept is None else ["must log in again: every client, because only the tokens given to this run move"]),
-        *logins[:SHOWN_LOGINS],
-        *([f"must log in again: {len(logins) - SHOWN_LOGINS} more"] if len(logins) > SHOWN_LOGINS else []),
-        *(f"replaced policy: {name}" for name in report.get("replaced_policies") or ()),
-        *(f"note: {note}" for note in report.get("notes") or ()),
-    ]
+    lines = []
+    counts = report.get("moves") or {}
+    moves = [f"{count} {name.replace('_', ' ')}" for name, count in counts.items() if count]
+    if moves:
+        lines.append(f"moves: {', '.join(moves)}")
+    for item in report.get("left_behind") or ():
+        lines.append(f"left behind: {item['name']} ({item['what'].rstrip('.')})")
+    for item in report.get("findings") or ():
+        lines.append(f"differs: {item['name']} ({item['what'].rstrip('.')})")
+    if report.get("kept_tokens") is not None:
+        lines.append("must log in again: every client, because only the tokens given to this run move")
+    logins = report.get("log_in_again") or []
+    for login in logins[:MAX_LOGINS]:
+        lines.append(f"must log in again: {login['kind']} {login['name']} ({login['reason']})")
+    if len(logins) > MAX_LOGINS:
+        lines.append(f"must log in again: {len(logins) - MAX_LOGINS} more")
+    lines += [f"replaced policy: {name}" for name in report.get("replaced_policies") or ()]
+    lines += [f"note: {note}" for note in report.get("notes") or ()]
+    return lines
 
 
 def refusal(report: Report) -> str:
@@ -142,15 +151,15 @@ def refusal(report: Report) -> str:
     items = [*(report.get("left_behind") or ()), *(report.get("findings") or ())]
     names = list(dict.fromkeys(item["name"] for item in items))
     refusals = [text.rstrip(".") for text in report.get("refusals") or () if not CONSENT.search(text)]
-    if missing := list(dict.fromkeys(item["name"] for item in items if not item["accepted"])):
+    unaccepted = list(dict.fromkeys(item["name"] for item in items if not item["accepted"]))
+    if unaccepted:
         # Ansible splits -e NAME=VALUE at spaces, and the playbooks split the value at commas.
-        setting = (
-            json.dumps({"holdfast_leave_behind": names})
-            if re.search(r"[\s,]", "".join(names))
-            else f"holdfast_leave_behind={','.join(names)}"
-        )
+        if re.search(r"[\s,]", "".join(names)):
+            setting = json.dumps({"holdfast_leave_behind": names})
+        else:
+            setting = f"holdfast_leave_behind={','.join(names)}"
         refusals.append(
-            f"The move would lose or change {shortened(missing, SHOWN_NAMES)}. Name each one that you accept in "
+            f"The move would lose or change {shortened(unaccepted, MAX_NAMES)}. Name each one that you accept in "
             f"leave_behind (in the playbooks: {setting})"
         )
     return ". ".join(refusals)

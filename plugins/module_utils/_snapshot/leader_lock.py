@@ -78,7 +78,8 @@ def _cleared_state(state: t.IO[bytes]) -> t.Iterator[bytes]:
 
 def _add(target: gzip.GzipFile, name: str, size: int, pieces: t.Iterable[bytes]) -> str:
     """Write one member of a tar, and return its hash."""
-    member, digest = tarfile.TarInfo(name), hashlib.sha256()
+    member = tarfile.TarInfo(name)
+    digest = hashlib.sha256()
     member.size = size
     target.write(member.tobuf())
     for piece in pieces:

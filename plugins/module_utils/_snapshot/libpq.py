@@ -64,18 +64,16 @@ def environment_of(url: str) -> dict[str, str]:
     """
     if re.search(r"[\r\n\0]", url):  # it must fit on one line of an environment file
         raise RaftError("the connection URL must be one line of text")
-    given = _of_uri(url) if re.match(r"postgres(ql)?://", url) else _of_words(url)
-    found = {}
-    for name, value in given.items():
+    parameters = _of_uri(url) if re.match(r"postgres(ql)?://", url) else _of_words(url)
+    variables = {}
+    for name, value in parameters.items():
         if name in _NAMES or name in _KNOWN:
-            found[variable(name)] = value
+            variables[variable(name)] = value
         elif not _LEFT_OUT.fullmatch(name):
-            raise RaftError(
-                f"the parameter {name} is not known, or has no equivalent environment variable"
-                if name.isidentifier()
-                else UNREADABLE
-            )
-    return found
+            if not name.isidentifier():
+                raise RaftError(UNREADABLE)
+            raise RaftError(f"the parameter {name} is not known, or has no equivalent environment variable")
+    return variables
 
 
 def variable(name: str) -> str:
@@ -88,11 +86,12 @@ def with_tls(variables: t.Mapping[str, str]) -> dict[str, str]:
 
     The server has the same default.
     """
-    hosts = [host for name in ("PGHOST", "PGHOSTADDR") for host in variables.get(name, "").split(",") if host]
-    found = dict(variables)
-    if "PGSSLMODE" not in found and any(not host.startswith(("/", "@")) for host in hosts):
-        found["PGSSLMODE"] = "require"
-    return found
+    hosts = variables.get("PGHOST", "").split(",") + variables.get("PGHOSTADDR", "").split(",")
+    uses_tcp = any(host and not host.startswith(("/", "@")) for host in hosts)
+    environment = dict(variables)
+    if uses_tcp:
+        environment.setdefault("PGSSLMODE", "require")
+    return environment
 
 
 def _of_uri(url: str) -> dict[str, str]:
@@ -101,25 +100,40 @@ def _of_uri(url: str) -> dict[str, str]:
         options = parse_qsl(parts.query.replace("+", "%2B"), keep_blank_values=True, strict_parsing=bool(parts.query))
     except ValueError:
         raise RaftError(UNREADABLE) from None
-    login, _at, place = parts.netloc.rpartition("@")
+    login, _at, addresses = parts.netloc.rpartition("@")
     user, _colon, password = login.partition(":")
-    places = [re.fullmatch(r"(\[[^\]]*\]|[^:\[\]]*)(?::(\d*))?", part) for part in place.split(",")]
-    if parts.fragment or "@" in login or not all(places):
+    if parts.fragment or "@" in login:
         raise RaftError(UNREADABLE)
-    hosts = [unquote(found.group(1).strip("[]")) for found in places if found]
-    ports = [found.group(2) or "" for found in places if found]
-    given = {"user": unquote(user), "password": unquote(password), "dbname": unquote(parts.path[1:])}
-    given.update(host=",".join(hosts), port=",".join(ports))
-    return {**{name: value for name, value in given.items() if value}, **dict(options)}
+    hosts = []
+    ports = []
+    for address in addresses.split(","):
+        match = re.fullmatch(r"(\[[^\]]*\]|[^:\[\]]*)(?::(\d*))?", address)
+        if not match:
+            raise RaftError(UNREADABLE)
+        hosts.append(unquote(match[1].strip("[]")))
+        ports.append(match[2] or "")
+    components = {
+        "user": unquote(user),
+        "password": unquote(password),
+        "dbname": unquote(parts.path[1:]),
+        "host": ",".join(hosts),
+        "port": ",".join(ports),
+    }
+    parameters = {name: value for name, value in components.items() if value}
+    parameters.update(options)
+    return parameters
 
 
 def _of_words(text: str) -> dict[str, str]:
-    found, position = {}, 0
+    parameters = {}
+    position = 0
     while text[position:].strip():
         word = _WORD.match(text, position)
         if word is None:
             raise RaftError(UNREADABLE)
-        value = word.group(2)
-        found[word.group(1)] = re.sub(r"\\(.)", r"\1", value[1:-1] if value[:1] == "'" else value, flags=re.DOTALL)
+        name, value = word.groups()
+        if value.startswith("'"):
+            value = value[1:-1]
+        parameters[name] = re.sub(r"\\(.)", r"\1", value, flags=re.DOTALL)
         position = word.end()
-    return found
+    return parameters

@@ -50,21 +50,23 @@ class KeyRecords(SnapshotContents):
     def _keeps(self, key: bytes) -> bool:
         if key.startswith(b"core/"):
             return super()._keeps(key) or bool(MOUNT_TABLE.fullmatch(key))
-        found = RECORD.fullmatch(key)
-        return found is not None and found["kind"] in (b"policy", b"config/issuer", b"config")
+        match = RECORD.fullmatch(key)
+        return match is not None and match["kind"] in (b"policy", b"config/issuer", b"config")
 
     def entry(self, key: bytes, value: bytes) -> None:
-        if found := RECORD.fullmatch(key):
-            mount, kind, name = (part.decode("utf-8", "replace") for part in found.groups())
+        if match := RECORD.fullmatch(key):
+            mount, kind, name = (part.decode("utf-8", "replace") for part in match.groups())
             self.mounts[mount][kind][name] = key
-        if found or key.startswith(b"core/"):
+        if match or key.startswith(b"core/"):
             super().entry(key, value)
 
     def unlock(self, key_sets: t.Iterable[t.Sequence[str]], seal_keys: t.Sequence[bytes]) -> None:
         """Make the records readable, if one of the sets of unseal keys or a static seal key opens them."""
         for shares in key_sets:
+            if self._keyring or not self.provable:
+                return
             with contextlib.suppress(RaftError):
-                self._keyring = self._keyring or (self.keyring(shares, seal_keys) if self.provable else {})
+                self._keyring = self.keyring(shares, seal_keys)
 
     def read(self, key: bytes) -> dict[str, t.Any]:
         """Return a record, which is empty if it cannot be read."""
@@ -77,9 +79,12 @@ class KeyRecords(SnapshotContents):
     def table(self) -> dict[str, t.Mapping[str, t.Any]]:
         """Return the mounts that can be read, by UUID."""
         records = [self.read(key) for key in self._values if MOUNT_TABLE.fullmatch(key)]
-        return {
-            entry["uuid"]: entry for record in records for entry in record.get("entries") or [record] if "uuid" in entry
-        }
+        mounts = {}
+        for record in records:
+            for entry in record.get("entries") or [record]:
+                if "uuid" in entry:
+                    mounts[entry["uuid"]] = entry
+        return mounts
 
 
 @dataclasses.dataclass
@@ -94,15 +99,16 @@ class Losses:
         """Return the result for states that could not be compared."""
         return cls([UNKNOWN.format(reason)])
 
-    def add(self, what: str, items: t.Sequence[str], advice: str) -> None:
+    def add(self, effect: str, items: t.Sequence[str], advice: str) -> None:
         """Add a warning, unless there are no items."""
         if items:
-            self.warnings.append(f"the restore {what}: {shortened(items, MAX_NAMES)}. {advice}")
+            self.warnings.append(f"the restore {effect}: {shortened(items, MAX_NAMES)}. {advice}")
 
 
 def compare(present: KeyRecords, restored: KeyRecords) -> Losses:
     """Return what is lost if the state `restored` replaces `present`."""
-    losses, table = Losses(), present.table()
+    losses = Losses()
+    table = present.table()
     for uuid, records in sorted(present.mounts.items()):
         mount = table.get(uuid, {})
         if mount and mount.get("type") not in ("pki", "ssh", "transit"):
@@ -116,21 +122,22 @@ def compare(present: KeyRecords, restored: KeyRecords) -> Losses:
             "Write each serial_number to the mount's path revoke again, or the certificate itself if it is newer than "
             "the snapshot",
         )
+        ca_losses: list[str] = []
+        for name, key in {**records["config/issuer"], **records["config"]}.items():
+            ca_losses += _ca(name, key, present, restored)
         losses.add(
             f"undoes changes of CAs in {path}",
-            [
-                text
-                for name, key in {**records["config/issuer"], **records["config"]}.items()
-                for text in _ca(name, key, present, restored)
-            ],
+            ca_losses,
             "Revoke such an issuer again. Replace a lost CA, or restore the state from before this restore to get it "
             "back",
         )
-        # KV may have such a folder.
-        keys = {name: key for name, key in records["policy"].items() if mount or name in records["archive"]}
+        key_losses: list[str] = []
+        for name, key in records["policy"].items():
+            if mount or name in records["archive"]:  # An unknown mount may be KV with a folder named policy.
+                key_losses += _transit_key(name, key, present, restored)
         losses.add(
             f"undoes changes of transit keys in {path}",
-            [text for name, key in keys.items() for text in _transit_key(name, key, present, restored)],
+            key_losses,
             "Only the state from before this restore can decrypt what a lost version has encrypted, so keep a "
             "snapshot of it. A new rotation gives the same number to another key",
         )
@@ -143,13 +150,15 @@ def _serials(state: KeyRecords, mount: str) -> set[str]:
 
 def _ca(name: str, key: bytes, present: KeyRecords, restored: KeyRecords) -> t.Iterator[str]:
     """Describe what a restore does to an issuer or an SSH CA."""
-    now, then = present.read(key), restored.read(key)
-    label = "the SSH CA" if name == "ca_private_key" else f"the issuer {now.get('name') or name}"
-    if not restored.encrypted(key) or (now and then and now.get("key") != then.get("key")):
+    current = present.read(key)
+    earlier = restored.read(key)
+    label = "the SSH CA" if name == "ca_private_key" else f"the issuer {current.get('name') or name}"
+    is_replaced = current and earlier and current.get("key") != earlier.get("key")
+    if is_replaced or not restored.encrypted(key):
         yield f"{label} is lost"
-    elif not (now and then) and present.encrypted(key) != restored.encrypted(key):
+    elif not (current and earlier) and present.encrypted(key) != restored.encrypted(key):
         yield f"{label} may have been revoked or replaced (no given key decrypts its record)"
-    elif then and now.get("revoked") and not then.get("revoked"):
+    elif earlier and current.get("revoked") and not earlier.get("revoked"):
         yield f"{label} is no longer revoked"
 
 
@@ -157,18 +166,30 @@ def _transit_key(name: str, key: bytes, present: KeyRecords, restored: KeyRecord
     """Describe what a restore does to a transit key."""
     if present.encrypted(key) == restored.encrypted(key):
         return
-    now, then = present.read(key), restored.read(key)
-    versions, earlier = now.get("keys") or {}, then.get("keys") or {}
-    is_replaced = any(
-        versions[number].get("hmac_key") != earlier[number].get("hmac_key") for number in versions if number in earlier
-    )
-    if is_replaced or not restored.encrypted(key) or 0 < now.get("latest_version", 0) < then.get("latest_version", 0):
+    current = present.read(key)
+    earlier = restored.read(key)
+    if _is_recreated(current, earlier) or not restored.encrypted(key):
         yield f"{name} loses all versions"
-    elif not (now and then):
+        return
+    if not current or not earlier:
         yield f"{name} may lose versions (no given key decrypts its record)"
-    else:
-        first, last = then.get("latest_version", 0) + 1, now.get("latest_version", 0)
-        if first <= last:
-            yield f"{name} loses " + (f"version {last}" if first == last else f"versions {first} to {last}")
-        if then.get("min_decryption_version", 0) < now.get("min_decryption_version", 0):
-            yield f"{name} loses its min_decryption_version of {now['min_decryption_version']}"
+        return
+    first_lost = earlier.get("latest_version", 0) + 1
+    last_lost = current.get("latest_version", 0)
+    if first_lost == last_lost:
+        yield f"{name} loses version {last_lost}"
+    elif first_lost < last_lost:
+        yield f"{name} loses versions {first_lost} to {last_lost}"
+    if earlier.get("min_decryption_version", 0) < current.get("min_decryption_version", 0):
+        yield f"{name} loses its min_decryption_version of {current['min_decryption_version']}"
+
+
+def _is_recreated(current: t.Mapping[str, t.Any], earlier: t.Mapping[str, t.Any]) -> bool:
+    """Return whether two records of a transit key show that another key has taken its name."""
+    current_versions = current.get("keys") or {}
+    earlier_versions = earlier.get("keys") or {}
+    for number in current_versions:
+        if number in earlier_versions:
+            if current_versions[number].get("hmac_key") != earlier_versions[number].get("hmac_key"):
+                return True
+    return bool(0 < current.get("latest_version", 0) < earlier.get("latest_version", 0))

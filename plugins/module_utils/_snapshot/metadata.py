@@ -2,8 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Inspection of a snapshot's state: which product wrote it, how many unseal keys it needs, and whether given keys
-decrypt it.
+"""Inspection of a snapshot's state: its product, the number of its unseal keys, and whether given keys decrypt it.
 
 `state.bin` is a sequence of records. Each is a varint length followed by the protobuf `{string key = 1; bytes value =
 2; bool seal_wrap = 3}`. Keys are plaintext. Values are encrypted, except for `core/seal-config`.
@@ -32,7 +31,11 @@ KEYRING = b"core/keyring"
 LEADER_LOCK = b"core/lock"
 AUDIT_TABLES = (b"core/audit", b"core/local-audit")
 KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY, KEYRING, *AUDIT_TABLES)
-CIPHERTEXT, IV, KEY_INFO, KEY_ID = 1, 2, 5, 3  # Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
+# Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
+CIPHERTEXT = 1
+IV = 2
+KEY_INFO = 5
+KEY_ID = 3
 KEK_SIZE = 32
 MAX_RECORD = 64 << 20
 # Only Vault, and the first versions of OpenBao, keep a mount table in one record.
@@ -95,14 +98,14 @@ class SnapshotContents:
 
     @property
     def product(self) -> Product | None:
-        """Return the product that wrote the snapshot, judging by the names of its storage keys, or None if they do not
-        show that.
-        """
+        """Return the product that wrote the snapshot, or None if the names of its storage keys do not show it."""
         if self._names.intersection(WHOLE_TABLES):
             return VAULT
         if not any(name.startswith(b"core/mounts/") for name in self._names):
             return None
-        return OPENBAO if any(name.startswith(NOT_HOLDFAST) for name in self._names) else HOLDFAST
+        if any(name.startswith(NOT_HOLDFAST) for name in self._names):
+            return OPENBAO
+        return HOLDFAST
 
     @property
     def origin(self) -> str:
@@ -116,9 +119,7 @@ class SnapshotContents:
 
     @property
     def provable(self) -> bool:
-        """Return whether the snapshot has the seal configuration and the encrypted root key, which are needed to test
-        unseal keys on it.
-        """
+        """Return whether unseal keys can be tested, which needs the seal configuration and the encrypted root key."""
         return SEAL_CONFIG in self._values and ROOT_KEY in self._values
 
     @property
@@ -137,8 +138,7 @@ class SnapshotContents:
         return self._counts()[1]
 
     def prove(self, shares: t.Sequence[str]) -> list[str]:
-        """Verify that `shares` decrypt this state's root key, and return as many of them as the threshold requires, in
-        base64.
+        """Verify that `shares` decrypt the root key, and return as many as the threshold requires, in base64.
 
         Raises Refused if they are too few, malformed or from another cluster. They are returned unchanged if they
         cannot be tested: with auto-unseal, and with very old Vault versions that did not store this key.
@@ -152,12 +152,18 @@ class SnapshotContents:
                 f"sent. {KEYS_ADVICE}"
             )
         parts = parts[: self.threshold]
-        if _decrypted(parts[0] if self.threshold == 1 else combine(parts), self._values[ROOT_KEY]) is None:
+        if _decrypted(self._combined(parts), self._values[ROOT_KEY]) is None:
             raise Refused(
                 f"the unseal keys given do not open {self.path}: it was saved from another cluster, or before a rekey; "
                 f"nothing was sent. {KEYS_ADVICE}"
             )
         return [base64.b64encode(part).decode() for part in parts]
+
+    def _combined(self, parts: t.Sequence[bytes]) -> bytes:
+        """Return the key that the decoded unseal keys are shares of."""
+        if self.threshold == 1:
+            return parts[0]
+        return combine(parts)
 
     @property
     def seal_key_id(self) -> str:
@@ -174,48 +180,54 @@ class SnapshotContents:
         Recovery keys can be tested only if `seal_keys` includes the snapshot's static seal key.
         """
         if self.seal_type == "shamir":
+            if ROOT_KEY not in self._values:
+                return None
             try:
-                return bool(self.prove(shares)) if ROOT_KEY in self._values else None
+                return bool(self.prove(shares))
             except Refused:
                 return False
         secret = self._recovery_key(seal_keys)
         if secret is None:
             return None
-        parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
-        return parts == [secret] or ({len(part) for part in parts} == {len(secret) + 1} and combine(parts) == secret)
+        parts = _distinct_parts(shares)
+        if parts == [secret]:
+            return True
+        sizes = {len(part) for part in parts}
+        return sizes == {len(secret) + 1} and combine(parts) == secret
 
     def has_recovery_keys_of(self, other: SnapshotContents, seal_keys: t.Sequence[bytes]) -> bool:
         """Return True if this snapshot and `other` have the same recovery keys.
 
         Their records are decrypted with `seal_keys` if possible, because a new seal key changes the ciphertext.
         """
-        own, theirs = (
-            state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other)
-        )
-        return own == theirs
+        key = self._recovery_key(seal_keys) or self._values.get(RECOVERY_KEY, b"")
+        other_key = other._recovery_key(seal_keys) or other._values.get(RECOVERY_KEY, b"")
+        return key == other_key
 
     def audit_entries(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> list[dict[str, t.Any]] | None:
-        """Return the stored audit devices, or None if neither the unseal keys `shares` nor a static seal key decrypts
-        them.
-        """
+        """Return the stored audit devices, or None if neither the unseal keys nor a static seal key decrypts them."""
         keyring = self.keyring(shares, seal_keys)
-        try:
-            tables = [self.document(name, keyring) for name in AUDIT_TABLES if name in self._values]
-            return [entry for table in tables for entry in table["entries"] or ()] if keyring else None
-        except LookupError:
+        if not keyring:
             return None
+        tables = [self.document(name, keyring) for name in AUDIT_TABLES if name in self._values]
+        entries: list[dict[str, t.Any]] = []
+        for table in tables:
+            if "entries" not in table:
+                return None
+            entries += table["entries"] or ()
+        return entries
 
     def keyring(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> dict[bytes, bytes]:
-        """Return the barrier's keys by term, or none if neither the unseal keys `shares` nor a static seal key decrypts
-        them.
-        """
+        """Return the barrier's keys by term, or none if neither the unseal keys nor a static seal key opens them."""
         keys = list(seal_keys)
-        parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))[: self.threshold]
-        if parts and len(set(map(len, parts))) == 1 and parts[0]:
-            keys.append(parts[0] if self.threshold == 1 else combine(parts))
-        stored = next(filter(None, (_decrypted(key, self._values.get(ROOT_KEY, b"")) for key in keys)), b"")
+        parts = _distinct_parts(shares)[: self.threshold]
+        sizes = {len(part) for part in parts}
+        if len(sizes) == 1 and parts[0]:
+            keys.append(self._combined(parts))
+        stored = self._decrypt_with_any(ROOT_KEY, keys) or b""
         try:
-            keyring = json.loads(self._opened(KEYRING, base64.b64decode(json.loads(stored)[0])))
+            root_key = base64.b64decode(json.loads(stored)[0])
+            keyring = json.loads(self._opened(KEYRING, root_key))
             return {key["Term"].to_bytes(4, "big"): base64.b64decode(key["Value"]) for key in keyring["Keys"]}
         except (LookupError, ValueError):
             return {}
@@ -223,11 +235,14 @@ class SnapshotContents:
     def document(self, name: bytes, keyring: t.Mapping[bytes, bytes]) -> dict[str, t.Any]:
         """Return the JSON object in a collected record, or an empty one if it is missing or cannot be decrypted."""
         try:
-            text = self._opened(name, keyring[self._values[name][:4]])
-            found = json.loads(gzip.decompress(text[1:]) if text.startswith(b"G") else text)
+            term = self._values[name][:4]
+            text = self._opened(name, keyring[term])
+            if text.startswith(b"G"):
+                text = gzip.decompress(text[1:])
+            document = json.loads(text)
         except (LookupError, ValueError):
             return {}
-        return found if isinstance(found, dict) else {}
+        return document if isinstance(document, dict) else {}
 
     def _opened(self, name: bytes, key: bytes) -> bytes:
         """Decrypt a record of the barrier, or return b"".
@@ -235,10 +250,18 @@ class SnapshotContents:
         It starts with the key's term and a version. Version 2 authenticates the name.
         """
         record = self._values[name]
-        return _aes_gcm(key, record[5:], name if record[4] == 2 else None) or b""
+        associated_data = name if record[4] == 2 else None
+        return _aes_gcm(key, record[5:], associated_data) or b""
 
     def _recovery_key(self, seal_keys: t.Sequence[bytes]) -> bytes | None:
-        return next(filter(None, (_decrypted(key, self._values.get(RECOVERY_KEY, b"")) for key in seal_keys)), None)
+        return self._decrypt_with_any(RECOVERY_KEY, seal_keys)
+
+    def _decrypt_with_any(self, name: bytes, keys: t.Sequence[bytes]) -> bytes | None:
+        """Decrypt a record that the seal protects with the first key that fits, or return None."""
+        for key in keys:
+            if plaintext := _decrypted(key, self._values.get(name, b"")):
+                return plaintext
+        return None
 
     def _decoded(self, number: int, share: str) -> bytes:
         size = KEK_SIZE if self.threshold == 1 else KEK_SIZE + 1
@@ -251,11 +274,8 @@ class SnapshotContents:
         )
 
     def _record(self, data: bytes, start: int, stop: int) -> None:
-        if (
-            data[start : start + 1] == b"\x0a"
-            and data[start + 1] < 0x80
-            and not data.startswith(self.folders, start + 2)
-        ):
+        has_short_key = data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80
+        if has_short_key and not data.startswith(self.folders, start + 2):
             return  # a short key in another folder, as nearly all are
         key = value = b""
         position = start
@@ -287,10 +307,10 @@ class SnapshotContents:
             self._values[key] = value
 
     def _number(self, data: bytes, position: int, stop: int) -> tuple[int, int]:
-        found = _varint(data, position)
-        if found is None or found[1] > stop:
+        decoded = _varint(data, position)
+        if decoded is None or decoded[1] > stop:
             raise self._damaged()
-        return found
+        return decoded
 
     def _damaged(self) -> ArchiveError:
         return ArchiveError(f"{self.path} is not a snapshot of a secret store: state.bin cannot be read")
@@ -306,11 +326,12 @@ class SnapshotContents:
 
     def _counts(self) -> tuple[int, int]:
         config = self._config()
-        threshold, shares = config.get("secret_threshold", 0), config.get("secret_shares", 0)
+        threshold = config.get("secret_threshold", 0)
+        shares = config.get("secret_shares", 0)
         if self.seal_type != "shamir":
             return 0, 0
-        numbers = all(isinstance(number, int) and not isinstance(number, bool) for number in (threshold, shares))
-        if not numbers or not 1 <= threshold <= shares <= 255:
+        are_integers = all(isinstance(number, int) and not isinstance(number, bool) for number in (threshold, shares))
+        if not are_integers or not 1 <= threshold <= shares <= 255:
             raise ArchiveError(f"{self.path} contains a core/seal-config with impossible numbers of shares")
         return threshold, shares
 
@@ -330,6 +351,11 @@ def records(state: t.IO[bytes]) -> t.Iterator[tuple[bytes, bytes]]:
         if head := _varint(length, 0):
             yield length, state.read(head[0])
             length = b""
+
+
+def _distinct_parts(shares: t.Sequence[str]) -> list[bytes]:
+    """Decode key shares and drop repetitions. An invalid share becomes b""."""
+    return list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
 
 
 def combine(parts: t.Sequence[bytes]) -> bytes:
@@ -401,12 +427,13 @@ def _field(blob: bytes, wanted: int) -> bytes:
         number = _varint(blob, tag[1]) if tag else None
         if tag is None or number is None:
             break
-        position = number[1]
-        if tag[0] & 7 == 2:
-            if tag[0] >> 3 == wanted:
-                return blob[position : position + number[0]]
-            position += number[0]
-        elif tag[0] & 7 != 0:
+        field_number, wire_type = divmod(tag[0], 8)
+        size, position = number
+        if wire_type == 2:
+            if field_number == wanted:
+                return blob[position : position + size]
+            position += size
+        elif wire_type != 0:
             break
     return b""
 

@@ -36,8 +36,9 @@ DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
 
 @dataclasses.dataclass
 class Restore:
-    """The steps that restore a PostgreSQL dump into a cluster: call `examine`, `seal`, `keep_present`, `replace` and
-    then `finish`.
+    """The steps that restore a PostgreSQL dump into a cluster.
+
+    Call `examine`, `seal`, `keep_present`, `replace` and then `finish`.
     """
 
     database: Database
@@ -76,8 +77,8 @@ class Restore:
         if self.unsealed:
             self._require_leader()
             with contextlib.suppress(Unreachable):  # an interrupted restore may have left no leader
-                # tests the token
-                Cluster([node.url for node in self.unsealed], self.settings).leader().get(f"{RAFT}/configuration")
+                cluster = Cluster([node.url for node in self.unsealed], self.settings)
+                cluster.leader().get(f"{RAFT}/configuration")  # This tests the token.
         return dump
 
     def _require_leader(self) -> None:
@@ -85,10 +86,10 @@ class Restore:
 
         It could not be sealed, and would keep using the old data.
         """
-        named = {node.leader_address for node in self.unsealed if node.leader_address}
-        if named and not any(node.is_leader for node in self.unsealed):
+        leaders = {node.leader_address for node in self.unsealed if node.leader_address}
+        if leaders and not any(node.is_leader for node in self.unsealed):
             raise Refused(
-                f"the leader {', '.join(sorted(named))} does not respond at any of the addresses given, so it could "
+                f"the leader {', '.join(sorted(leaders))} does not respond at any of the addresses given, so it could "
                 "not be sealed and would go on with the old data after the restore; nothing was changed. Make it "
                 "reachable from here, or stop it; then run the same again"
             )
@@ -99,8 +100,8 @@ class Restore:
 
         The leader comes last, so that it does not hand over to a server that is sealed next.
         """
-        open_ones = [node for node in self.nodes if node.reachable and node.initialized and not node.sealed]
-        return sorted(open_ones, key=lambda node: node.is_leader)
+        unsealed = [node for node in self.nodes if node.reachable and node.initialized and not node.sealed]
+        return sorted(unsealed, key=lambda node: node.is_leader)
 
     @property
     def silent(self) -> list[str]:
@@ -119,12 +120,13 @@ class Restore:
         """
         if self.database.tables() is None:
             return
-        path, contents = unused(directory, "dump"), KeyRecords("the database")
+        path = unused(directory, "dump")
+        contents = KeyRecords("the database")
         with temporary_file_for(path) as partial:
             dump = self.database.save(partial.name, contents)
             self.claimed = contents.provable
             if self.claimed:
-                self._prove_kinship(contents)
+                self._check_same_cluster(contents)
             if self.claimed and self.restored:
                 for state in (contents, self.restored):
                     state.unlock([self.shares], [])
@@ -133,7 +135,7 @@ class Restore:
                 publish(partial.name, path)
                 self.backup_file = path
 
-    def _prove_kinship(self, present: SnapshotContents) -> None:
+    def _check_same_cluster(self, present: SnapshotContents) -> None:
         """Raise Refused if the dump's unseal keys do not decrypt the data in the database."""
         try:
             present.prove(self.shares)
@@ -152,11 +154,11 @@ class Restore:
                 _progress.record(f"sealed {node.url}")
             except ApiError as exc:
                 # If the tables are missing, the server cannot even look up the token.
-                text = (
+                message = (
                     f"{node.url} could not be sealed ({exc}); the database was left as it is. Restart that server: "
                     "that seals it, too"
                 )
-                raise RaftError(text, **exc.details) from exc
+                raise RaftError(message, **exc.details) from exc
         urls = [node.url for node in self.unsealed]
         self.waiter.until(
             lambda: read_nodes(urls, within(self.settings, self.waiter)),

@@ -54,8 +54,7 @@ class Dump:
 
 
 class Database:
-    """A cluster's two PostgreSQL tables at `url`: `table` has the data, and `<table>_fence` records which server may
-    write.
+    """A cluster's two PostgreSQL tables: `table` has the data, and `<table>_fence` names the server that may write.
 
     An empty `url` means this process's `PG*` variables. Raises Refused if a PostgreSQL program is missing, and
     RaftError for an invalid URL. Secrets are never passed as arguments.
@@ -71,24 +70,26 @@ class Database:
             )
         if url:
             try:
-                given = environment_of(url)
+                connection = environment_of(url)
             except RaftError as exc:
                 raise RaftError(f"connection_url: {exc}") from None
-            own = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
+            inherited = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
         else:
-            given, own = {name: value for name, value in os.environ.items() if name.startswith("PG")}, dict(os.environ)
-            if not any(given.get(name) for name in ("PGHOST", "PGHOSTADDR", "PGSERVICE")):
+            connection = {name: value for name, value in os.environ.items() if name.startswith("PG")}
+            inherited = dict(os.environ)
+            if not any(connection.get(name) for name in ("PGHOST", "PGHOSTADDR", "PGSERVICE")):
                 raise RaftError(
                     "the database's address is not known: give connection_url (in the playbooks: "
                     "holdfast_postgresql_url or holdfast_postgresql_controller_url), or PGHOST and the other PG* "
                     "environment variables"
                 )
-        self._environment = {"PGCONNECT_TIMEOUT": CONNECT, **own, **with_tls(given), "LC_ALL": "C"}
-        self.secrets = [given["PGPASSWORD"]] if given.get("PGPASSWORD") else []
+        self._environment = {"PGCONNECT_TIMEOUT": CONNECT, **inherited, **with_tls(connection), "LC_ALL": "C"}
+        self.secrets = [connection["PGPASSWORD"]] if connection.get("PGPASSWORD") else []
         schema, _dot, name = table.rpartition(".")
         self.table = table
-        self._place = (quoted(schema) + "." if schema else "") + quoted(name)
-        self._fence = (quoted(schema) + "." if schema else "") + quoted(f"{name}_fence")
+        schema_prefix = quoted(schema) + "." if schema else ""
+        self._data_table = schema_prefix + quoted(name)
+        self._fence = schema_prefix + quoted(f"{name}_fence")
 
     # -- reading
 
@@ -97,11 +98,7 @@ class Database:
 
         Raises Refused for another program's table.
         """
-        names = ", ".join(
-            "(SELECT format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
-            f"c.relnamespace WHERE c.oid = to_regclass({_literal(place)}))"
-            for place in (self._place, self._fence)
-        )
+        names = f"{_name_query(self._data_table)}, {_name_query(self._fence)}"
         table, _bar, fence = self._query(f"SELECT concat_ws('|', {names})").partition("|")
         if table and not fence:
             raise Refused(
@@ -112,21 +109,22 @@ class Database:
 
     def contents(self) -> SnapshotContents:
         """Read the seal configuration and the encrypted root key directly from the data table, which must exist."""
-        found = SnapshotContents(f"the table {self.table}")
+        contents = SnapshotContents(f"the table {self.table}")
         names = ", ".join(_literal(f"/{name.decode()}") for name in (SEAL_CONFIG, ROOT_KEY))
-        for row in self._query(
-            f"SELECT path || key, encode(value, 'hex') FROM {self._place} WHERE path || key IN ({names})"
-        ).splitlines():
+        query = f"SELECT path || key, encode(value, 'hex') FROM {self._data_table} WHERE path || key IN ({names})"
+        for row in self._query(query).splitlines():
             name, _bar, value = row.partition("|")
-            found.entry(name[1:].encode(), bytes.fromhex(value))
-        return found
+            contents.entry(name[1:].encode(), bytes.fromhex(value))
+        return contents
 
     def save(self, path: str, contents: SnapshotContents | None = None) -> Dump:
         """Dump the cluster's data table and fence table to `path` with pg_dump.
 
         Verify the file, and return its metadata.
         """
-        self._run("pg_dump", "--format=custom", f"--table={self._place}", f"--table={self._fence}", f"--file={path}")
+        self._run(
+            "pg_dump", "--format=custom", f"--table={self._data_table}", f"--table={self._fence}", f"--file={path}"
+        )
         return self.read(path, contents)
 
     def read(self, path: str, contents: SnapshotContents | None = None) -> Dump:
@@ -134,31 +132,33 @@ class Database:
 
         Raises ArchiveError if it is invalid.
         """
-        digest, entries, found = hashlib.sha256(), 0, []
-        table, inside = "", False
+        digest = hashlib.sha256()
+        entries = 0
+        tables = []
+        table = ""
+        in_data = False
         with self._started("pg_restore", "--data-only", "--file=-", path, stdout=subprocess.PIPE) as program:
             for line in program.stdout:
-                if inside:
-                    inside = line != b"\\.\n"
-                    if inside:
-                        digest.update(line)
-                        entries += 1
-                        if contents is not None and line.startswith(
-                            contents.folders, 3 if line.startswith(b"/\t") else 1
-                        ):
-                            contents.entry(*_entry(line))
+                if line == b"\\.\n":
+                    in_data = False
+                elif in_data:
+                    digest.update(line)
+                    entries += 1
+                    path_offset = 3 if line.startswith(b"/\t") else 1
+                    if contents is not None and line.startswith(contents.folders, path_offset):
+                        contents.entry(*_entry(line))
                 elif line.startswith(b"COPY "):
                     header = _COPY.fullmatch(line)
-                    found.append(header.group(1).decode() if header else "?")
-                    inside = header is not None and header.group(2) == _COLUMNS
-                    if inside:
-                        table = found[-1]
+                    tables.append(header.group(1).decode() if header else "?")
+                    in_data = header is not None and header.group(2) == _COLUMNS
+                    if in_data:
+                        table = tables[-1]
             failure = program.failure()
         if failure:
             raise ArchiveError(f"{path} is not a complete dump: {failure}")
-        if not table or sorted(found) != sorted([table, _fence_name(table)]):
+        if not table or sorted(tables) != sorted([table, _fence_name(table)]):
             raise ArchiveError(
-                f"{path} holds {', '.join(found) or 'no table'}, and a dump must hold the two tables of a cluster and "
+                f"{path} holds {', '.join(tables) or 'no table'}, and a dump must hold the two tables of a cluster and "
                 "no other: the playbook snapshot makes one, or pg_dump --format=custom with --table for each"
             )
         return Dump(table, entries, digest.hexdigest())
@@ -172,14 +172,14 @@ class Database:
         unsealed may take them over.
         """
         failure = ""
-        there = self.tables()
-        table, fence = there or (dump.table, _fence_name(dump.table))
+        existing = self.tables()
+        table, fence = existing or (dump.table, _fence_name(dump.table))
         if table != dump.table:
             raise Refused(
                 f"{path} holds the table {dump.table}, and the data of this cluster is in {table}; nothing was changed"
             )
         begin = ["BEGIN", "SET LOCAL lock_timeout = '30s'"]
-        if there:
+        if existing:
             begin += [f"LOCK TABLE {table}, {fence} IN ACCESS EXCLUSIVE MODE", f"TRUNCATE {table}"]
         end = [] if claimed else [f"DELETE FROM {fence}"]
         end += [
@@ -187,23 +187,26 @@ class Database:
             f"ON CONFLICT (one) DO UPDATE SET node_id = '{HOLDER}'",
             "COMMIT",
         ]
-        what = ["--data-only", f"--table={_plain(table)}"] if there else ["--no-owner", "--no-privileges"]
+        if existing:
+            flags = ["--data-only", f"--table={_plain(table)}"]
+        else:
+            flags = ["--no-owner", "--no-privileges"]
         with self._started("psql", *_QUIETLY, "--file=-", stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as session:
             # COMMIT is sent only if pg_restore succeeded, so a partial restore has no effect.
             with contextlib.suppress(BrokenPipeError):
                 session.send(begin)
-                with self._started("pg_restore", *what, "--file=-", path, stdout=subprocess.PIPE) as program:
+                with self._started("pg_restore", *flags, "--file=-", path, stdout=subprocess.PIPE) as program:
                     session.take(program)
                     failure = program.failure()
                 if not failure:
                     session.send(end)
-            refused = session.failure()
-        if refused or failure:
-            raise RaftError(f"the database refused the restore, and holds what it held before: {refused or failure}")
+            sql_error = session.failure()
+        if sql_error or failure:
+            raise RaftError(f"the database refused the restore, and holds what it held before: {sql_error or failure}")
 
     def drop(self) -> None:
         """Drop the cluster's data table and its fence table from the database."""
-        self._query(f"DROP TABLE IF EXISTS {self._place}, {self._fence}")
+        self._query(f"DROP TABLE IF EXISTS {self._data_table}, {self._fence}")
 
     # -- programs
 
@@ -215,12 +218,9 @@ class Database:
             output = str(program.stdout.read().decode("utf-8", "replace"))
             failure = program.failure()
         if failure:
-            cure = (
-                ". Install PostgreSQL's client programs in the version of the server, or later"
-                if "server version" in failure
-                else ""
-            )
-            raise RaftError(f"{name} failed: {failure}{cure}")
+            if "server version" in failure:
+                failure += ". Install PostgreSQL's client programs in the version of the server, or later"
+            raise RaftError(f"{name} failed: {failure}")
         return output
 
     @contextlib.contextmanager
@@ -243,7 +243,8 @@ class Program:
     def __init__(self, process: subprocess.Popen[bytes], errors: t.IO[bytes]) -> None:
         self.stdin: t.Any = process.stdin
         self.stdout: t.Any = process.stdout
-        self._process, self._errors = process, errors
+        self._process = process
+        self._errors = errors
 
     def send(self, statements: t.Sequence[str]) -> None:
         """Send SQL statements to psql."""
@@ -251,9 +252,7 @@ class Program:
         self.stdin.flush()
 
     def take(self, other: Program) -> None:
-        """Pipe the SQL that pg_restore (`other`) prints into this psql process, dropping a setting that PostgreSQL
-        before 17 rejects.
-        """
+        """Pipe the SQL of pg_restore (`other`) into this psql, without a setting that PostgreSQL before 17 rejects."""
         for line in other.stdout:
             if line != b"SET transaction_timeout = 0;\n":
                 self.stdin.write(line)
@@ -270,11 +269,10 @@ class Program:
             return ""
         self._errors.seek(0)
         lines = [line.strip() for line in self._errors.read().decode("utf-8", "replace").splitlines() if line.strip()]
-        told = next(
-            (line for line in lines if re.search(r"error|fatal", line, re.IGNORECASE)),
-            lines[0] if lines else "no reason given",
-        )
-        return re.sub(r"^(psql|pg_\w+)(:<stdin>:\d+)?: (error: )?", "", told)
+        if not lines:
+            return "no reason given"
+        error_lines = [line for line in lines if re.search(r"error|fatal", line, re.IGNORECASE)] or lines
+        return re.sub(r"^(psql|pg_\w+)(:<stdin>:\d+)?: (error: )?", "", error_lines[0])
 
 
 def _entry(line: bytes) -> tuple[bytes, bytes]:
@@ -283,7 +281,18 @@ def _entry(line: bytes) -> tuple[bytes, bytes]:
     The keys of interest contain no characters that COPY escapes.
     """
     _parent, path, key, value = line.rstrip(b"\n").split(b"\t")
-    return (path + key)[1:], bytes.fromhex(value[3:].decode()) if value.startswith(b"\\\\x") else b""
+    storage_key = (path + key)[1:]
+    if not value.startswith(b"\\\\x"):
+        return storage_key, b""
+    return storage_key, bytes.fromhex(value[3:].decode())
+
+
+def _name_query(table: str) -> str:
+    """Return a subquery for the quoted, qualified name of a table, which is NULL if the table does not exist."""
+    return (
+        "(SELECT format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
+        f"c.relnamespace WHERE c.oid = to_regclass({_literal(table)}))"
+    )
 
 
 def _literal(text: str) -> str:

@@ -22,13 +22,13 @@ def present_state(leader: Client) -> SnapshotContents | None:
     """
     contents = SnapshotContents(leader.url)
 
-    def look(piece: bytes) -> None:
+    def collect(piece: bytes) -> None:
         contents.glance(piece)
         if contents.provable:  # Records are sorted by name, so all seal records have arrived by now.
             raise StopReading
 
     with contextlib.suppress(StopReading, RaftError):
-        leader.download(f"{RAFT}/snapshot", StateScanner(look).feed, only_start=True)
+        leader.download(f"{RAFT}/snapshot", StateScanner(collect).feed, only_start=True)
     return contents if contents.provable else None
 
 

@@ -24,9 +24,8 @@ def temporary_file_for(path: str) -> t.Iterator[t.IO[bytes]]:
         try:
             stream = stack.enter_context(_files.temporary_file_for(path, ".snapshot-"))
         except OSError as exc:
-            raise KeyStoreError(
-                f"no file can be created in {os.path.dirname(os.path.abspath(path))}: {exc.strerror}"
-            ) from exc
+            directory = os.path.dirname(os.path.abspath(path))
+            raise KeyStoreError(f"no file can be created in {directory}: {exc.strerror}") from exc
         yield stream
 
 

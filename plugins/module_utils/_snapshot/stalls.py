@@ -27,7 +27,8 @@ def followers_left_behind(nodes: t.Sequence[Node], leader: str) -> RaftError:
     One without a cluster ID has the snapshot, but missed the log entry after it. One with its old ID has missed the
     snapshot too.
     """
-    restart, rejoin = ([node.url for node in nodes if bool(node.cluster_id) == has_id] for has_id in (False, True))
+    restart = [node.url for node in nodes if not node.cluster_id]
+    rejoin = [node.url for node in nodes if node.cluster_id]
     steps = []
     if restart:
         steps.append(
@@ -39,9 +40,8 @@ def followers_left_behind(nodes: t.Sequence[Node], leader: str) -> RaftError:
             f"{', '.join(rejoin)} has missed the snapshot, and the other servers now reject it: remove it from the "
             "cluster, move its data aside, and let it join again. The playbook status prints those commands"
         )
-    return RaftError(
-        f"the snapshot is restored, but {'. Also, '.join(steps)}", restart=restart, rejoin=rejoin, leader=leader
-    )
+    message = f"the snapshot is restored, but {'. Also, '.join(steps)}"
+    return RaftError(message, restart=restart, rejoin=rejoin, leader=leader)
 
 
 def removed_by_original(urls: t.Sequence[str]) -> RaftError:

@@ -61,7 +61,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving imp
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
-# seconds for OpenBao and Vault to seal after a restore. They first wait 5 s for the followers.
+# Seconds for OpenBao and Vault to seal after a restore. They first wait 5 s for the followers.
 RESTORE_START_TIMEOUT_S = 8.0
 KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state that it has just restored
 
@@ -80,14 +80,15 @@ def check_storage(cluster: Cluster) -> None:
     """
     for url in cluster.urls:
         with contextlib.suppress(ApiError, Unreachable):
-            kind = str(Client(url, cluster.settings).get("sys/seal-status").body.get("storage_type") or "raft")
-            if kind == "raft":
+            status = Client(url, cluster.settings).get("sys/seal-status").body
+            storage = str(status.get("storage_type") or "raft")
+            if storage == "raft":
                 return
+            if storage not in INSTEAD:
+                raise Refused(f"{url} has {storage} storage, of which there are no snapshots")
             raise Refused(
-                f"{url} has its data in {kind} storage, not in Raft, so its API has no snapshots; nothing was written "
-                f"or sent. Instead, {INSTEAD[kind]}"
-                if kind in INSTEAD
-                else f"{url} has {kind} storage, of which there are no snapshots"
+                f"{url} has its data in {storage} storage, not in Raft, so its API has no snapshots; nothing was "
+                f"written or sent. Instead, {INSTEAD[storage]}"
             )
 
 
@@ -97,21 +98,23 @@ def product_of(leader: Client) -> Product | None:
 
 
 def check_target(path: str) -> None:
-    """Raise ArchiveError if `path` is a symbolic link, which someone else may have planted, or exists and is not a
-    regular file.
+    """Raise ArchiveError unless `path` is a regular file or does not exist.
+
+    A symbolic link is refused too, because someone else may have planted it.
     """
-    usable = bool(path) and "\0" not in path
-    if not usable or (os.path.lexists(path) and (os.path.islink(path) or not os.path.isfile(path))):
-        what = (
-            "a directory"
-            if usable and os.path.isdir(path)
-            else "a link"
-            if usable and os.path.islink(path)
-            else "no file"
-        )
-        raise ArchiveError(
-            f"path: {path!r} is {what}; name the regular file in which to save the snapshot; nothing was changed"
-        )
+    if not path or "\0" in path:
+        file_type = "no file"
+    elif os.path.isdir(path):
+        file_type = "a directory"
+    elif os.path.islink(path):
+        file_type = "a link"
+    elif os.path.lexists(path) and not os.path.isfile(path):
+        file_type = "no file"
+    else:
+        return
+    raise ArchiveError(
+        f"path: {path!r} is {file_type}; name the regular file in which to save the snapshot; nothing was changed"
+    )
 
 
 def check_origin(path: str, old: SnapshotContents, new: SnapshotContents) -> None:
@@ -130,19 +133,20 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
     Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged. Raises
     Refused if `path` is another cluster's snapshot, unless `force` is set.
     """
-    before, after = SnapshotContents(path), SnapshotContents(path)
-    old = described(path, before)
+    old_contents = SnapshotContents(path)
+    new_contents = SnapshotContents(path)
+    old = described(path, old_contents)
     with temporary_file_for(path) as partial:
         try:
             with partial:
                 cluster.leader().download(f"{RAFT}/snapshot", partial.write)
-            new = archive.check(partial.name, after.glance)
+            new = archive.check(partial.name, new_contents.glance)
         except OSError as exc:
             raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
         if old is not None and old.state_sha256 == new.state_sha256:
             return False, old
         if not force:
-            check_origin(path, before, after)
+            check_origin(path, old_contents, new_contents)
         publish(partial.name, path)
     return True, new
 
@@ -150,9 +154,11 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
 def unused(directory: str, ending: str) -> str:
     """Return an unused path in `directory` for the backup before a restore."""
     stem = os.path.join(directory, time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime()))
-    path, number = f"{stem}.{ending}", 1
+    path = f"{stem}.{ending}"
+    number = 1
     while os.path.lexists(path):
-        path, number = f"{stem}-{number}.{ending}", number + 1
+        path = f"{stem}-{number}.{ending}"
+        number += 1
     return path
 
 
@@ -167,8 +173,11 @@ def described(path: str, contents: SnapshotContents | None = None) -> archive.Ar
 
     `contents` collects its seal records.
     """
+    if not os.path.exists(path):
+        return None
+    on_state = contents.glance if contents else None
     try:
-        return archive.check(path, contents.glance if contents else None) if os.path.exists(path) else None
+        return archive.check(path, on_state)
     except ArchiveError:
         return None
 
@@ -212,7 +221,8 @@ class Restore:
 
     def examine(self, leader: Client) -> None:
         """Raise Refused, before anything is sent, if the servers could not be unsealed or used after the restore."""
-        node, product = try_node(leader), product_of(leader)
+        node = try_node(leader)
+        product = product_of(leader)
         self.holdfast = product == HOLDFAST
         compatibility.check_product(self.contents, leader.url, product)
         compatibility.check_seal(self.contents, leader.url, node.seal_type)
@@ -221,16 +231,18 @@ class Restore:
         self._check_seal_key()
         if self.shares:
             self.shares = self.contents.prove(self.shares)
-        elif node.seal_type == "shamir" and (node.threshold, node.shares) != (
-            self.contents.threshold,
-            self.contents.shares,
-        ):
+        elif node.seal_type == "shamir" and not self._has_same_key_counts(node):
             self._refuse_unopened(leader.url)
         # Without force, the server itself rejects a snapshot with different unseal keys.
-        if not self.holdfast and not self.take_over and (self.force or self.contents.seal_type != "shamir"):
+        server_checks_keys = not self.force and self.contents.seal_type == "shamir"
+        if not self.holdfast and not self.take_over and not server_checks_keys:
             compatibility.check_place(self.contents, leader.url, self.same_cluster)
         if self.contents.seal_type != "shamir":
             self._check_recovery_keys(present, leader.url)
+
+    def _has_same_key_counts(self, node: Node) -> bool:
+        """Return whether a server has the snapshot's threshold and number of unseal keys."""
+        return node.threshold == self.contents.threshold and node.shares == self.contents.shares
 
     def examine_audit(self, product: Product, wanted: t.Sequence[Device] | None, own_keys_file: str) -> list[str]:
         """Raise Refused if the snapshot's audit devices conflict with `wanted`, which is None if unknown.
@@ -240,19 +252,20 @@ class Restore:
         `own_keys_file` has the cluster's unseal keys, which also open its own snapshots.
         """
         shares = self.shares or _stored_shares(own_keys_file)
-        stored = self.contents.audit_entries(
-            shares, list(self._seal_keys.values()) if self.contents.seal_type == "static" else []
-        )
+        stored = self.contents.audit_entries(shares, self._static_keys())
         if product == OPENBAO and stored != []:
             self.audit_advice = audit.LIKELY_CAUSE
-        return [] if stored is None or wanted is None else audit.compare(self.path, stored, wanted, product)
+        if stored is None or wanted is None:
+            return []
+        return audit.compare(self.path, stored, wanted, product)
 
     def find_losses(self, leader: Client, own_keys_file: str) -> losses.Losses:
         """Return the revocations and keys that the restore undoes, or the reason why they are unknown.
 
         Call it before `send`.
         """
-        present, restored = losses.KeyRecords(leader.url), losses.KeyRecords(self.path)
+        present = losses.KeyRecords(leader.url)
+        restored = losses.KeyRecords(self.path)
         try:
             if self.backup_file:
                 archive.check(self.backup_file, present.feed)
@@ -260,18 +273,22 @@ class Restore:
                 read_whole(leader, present)
             if present.mounts:
                 archive.check(self.file or self.path, restored.feed)
-                seal_keys = list(self._seal_keys.values()) if self.contents.seal_type == "static" else []
+                seal_keys = self._static_keys()
                 for state in (present, restored):
                     state.unlock([self.shares, _stored_shares(own_keys_file)], seal_keys)
         except RaftError as exc:
             return losses.Losses.unknown(f"the present state cannot be read ({exc})")
         return losses.compare(present, restored)
 
+    def _static_keys(self) -> list[bytes]:
+        """Return the seal keys to try on the snapshot, or none if its seal is not static."""
+        if self.contents.seal_type != "static":
+            return []
+        return list(self._seal_keys.values())
+
     @functools.cached_property
     def _seal_keys(self) -> dict[str, bytes]:
-        """Return the static seal keys on the Ansible controller by file path: the current key, the previous one, then
-        saved older ones.
-        """
+        """Return the controller's static seal keys by path: the current key, the previous one, then older ones."""
         if not self.seal_key_file:
             return {}
         keys = {self.seal_key_file: seal_key_from_file(self.seal_key_file)}
@@ -291,18 +308,25 @@ class Restore:
     @property
     def _opening_key(self) -> str:
         """Return the path of the first file whose static seal key decrypts the snapshot, or "" if there is none."""
-        return next((path for path, key in self._seal_keys.items() if self.contents.opens_with_seal_key(key)), "")
+        for path, key in self._seal_keys.items():
+            if self.contents.opens_with_seal_key(key):
+                return path
+        return ""
+
+    def _servers_have_key(self, key_file: str) -> bool:
+        """Return whether the servers are configured with the static seal key in this file."""
+        return key_file in (self.seal_key_file, self._previous_seal_key)
 
     def _check_seal_key(self) -> None:
-        """Raise Refused if the snapshot needs an earlier static seal key that is saved on the controller, but that the
-        servers no longer have.
-        """
-        saved = self._opening_key if self.contents.seal_type == "static" and self.same_cluster else ""
-        if saved not in ("", self.seal_key_file, self._previous_seal_key):
+        """Raise Refused if the snapshot needs an earlier static seal key that only the controller still has."""
+        if self.contents.seal_type != "static" or not self.same_cluster:
+            return
+        key_file = self._opening_key
+        if key_file and not self._servers_have_key(key_file):
             raise Refused(
                 f"{self.path} was sealed with an earlier seal key, which the servers no longer have; nothing was sent. "
-                f"Copy {saved} to {self._previous_seal_key}, run the playbook build, and restore again. "
-                f"{self._where_keys_are()}"
+                f"Copy {key_file} to {self._previous_seal_key}, run the playbook build, and restore again. "
+                f"{self._key_advice()}"
             )
 
     def _check_recovery_keys(self, present: SnapshotContents | None, url: str) -> None:
@@ -320,43 +344,41 @@ class Restore:
         self.other_recovery_keys = not self.contents.has_recovery_keys_of(present, seal_keys)
         if self.shares and self.contents.accepts(self.shares, seal_keys) is False:
             raise Refused(
-                f"the recovery keys given are not those of {self.path}; nothing was sent. {self._where_keys_are()}"
+                f"the recovery keys given are not those of {self.path}; nothing was sent. {self._key_advice()}"
             )
-        if self.other_recovery_keys and not self.shares and self.take_over and not self.same_cluster:
+        if self.shares or not self.other_recovery_keys:
+            return
+        if self.take_over and not self.same_cluster:
             self.unproven = (
                 f"{self.path} is another cluster's: after the restore only its recovery keys are valid, and none were "
                 "given"
             )
-        elif self.other_recovery_keys and not self.shares and not (self.force and self.leave_sealed):
-            if (
-                seal_keys
-                and not self.same_cluster
-                and self._opening_key not in (self.seal_key_file, self._previous_seal_key)
-            ):
-                raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, url))
-            raise Refused(
-                f"{self.path} is a snapshot with other recovery keys than {url}: it is from before a rekey, or from "
-                "another cluster. After the restore, the current recovery keys could not generate a root token; "
-                f"nothing was sent. {self._where_keys_are()} If only the seal key has changed since, give the current "
-                "keys. If key holders have the snapshot's keys, set force and leave_sealed (holdfast_force, "
-                "holdfast_leave_sealed)"
-            )
+            return
+        if self.force and self.leave_sealed:
+            return
+        if seal_keys and not self.same_cluster and not self._servers_have_key(self._opening_key):
+            raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, url))
+        raise Refused(
+            f"{self.path} is a snapshot with other recovery keys than {url}: it is from before a rekey, or from "
+            "another cluster. After the restore, the current recovery keys could not generate a root token; "
+            f"nothing was sent. {self._key_advice()} If only the seal key has changed since, give the current "
+            "keys. If key holders have the snapshot's keys, set force and leave_sealed (holdfast_force, "
+            "holdfast_leave_sealed)"
+        )
 
-    def _where_keys_are(self) -> str:
-        """Return advice on how to supply the snapshot's unseal or recovery keys, naming the saved key files that have
-        them or may have them.
-        """
+    def _key_advice(self) -> str:
+        """Return advice on how to supply the snapshot's keys, naming the saved files that have or may have them."""
         verdicts = {}
         for path in saved_key_files(self._saved_in):
             try:
                 verdicts[path] = self.contents.accepts(shares_in(from_file(path)), list(self._seal_keys.values()))
             except KeyStoreError:
                 verdicts[path] = None
-        how = "Give the snapshot's keys with shares_file (in the playbook restore: holdfast_restore_shares_file)."
+        advice = "Give the snapshot's keys with shares_file (in the playbook restore: holdfast_restore_shares_file)."
         if proven := [path for path, verdict in verdicts.items() if verdict]:
-            return f"{how} They are in {proven[-1]}."
+            return f"{advice} They are in {proven[-1]}."
         untried = [path for path, verdict in verdicts.items() if verdict is None]
-        return f"{how} They may be in {', '.join(untried)}." if untried else how
+        return f"{advice} They may be in {', '.join(untried)}." if untried else advice
 
     def keep_present(self, leader: Client, directory: str) -> None:
         """Back up the current state to a new file in `directory`. Raises Refused if that fails."""
@@ -385,25 +407,24 @@ class Restore:
             if not exc.says(OTHER_CLUSTER):
                 raise
             if self.contents.seal_type != "shamir":
-                raise Refused(
-                    compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, leader.url), **exc.details
-                ) from exc
+                message = compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, leader.url)
+                raise Refused(message, **exc.details) from exc
             if not self.force or not self.shares:
                 self._refuse_unopened(leader.url, exc)
             self.foreign = True
-            clears_lock = self.contents.has_leader_lock and self._is_vault(leader.url)
-            with leader_lock.cleared(file) if clears_lock else contextlib.nullcontext(file) as sent:
-                self._upload(leader, "snapshot-force", sent)
+            if self.contents.has_leader_lock and self._is_vault(leader.url):
+                with leader_lock.cleared(file) as copy:
+                    self._upload(leader, "snapshot-force", copy)
+            else:
+                self._upload(leader, "snapshot-force", file)
 
     def _refuse_unopened(self, url: str, cause: ApiError | None = None) -> None:
-        """Raise Refused for a snapshot whose unseal keys differ from the cluster's, unless both `force` and
-        `leave_sealed` are set.
-        """
+        """Raise Refused for a snapshot with other unseal keys, unless both `force` and `leave_sealed` are set."""
         details = {"status": cause.status, "url": cause.url} if cause else {}
         if not self.force:
             raise Refused(
                 f"{self.path} was saved from a cluster with other unseal keys than that of {url}, or before a rekey; "
-                f"nothing was changed. {self._where_keys_are()} With the module, also set force",
+                f"nothing was changed. {self._key_advice()} With the module, also set force",
                 **details,
             ) from cause
         if not self.leave_sealed:
@@ -427,8 +448,8 @@ class Restore:
         """
         # A sealed holdfast server still follows its leader. A sealed OpenBao or Vault server keeps the old state and
         # the old keys.
-        opens = self.foreign and self.holdfast and not self.stays_sealed
-        urls = [node.url for node in self.before if node.reachable and (opens or not node.sealed)]
+        includes_sealed = self.foreign and self.holdfast and not self.stays_sealed
+        urls = [node.url for node in self.before if node.reachable and (includes_sealed or not node.sealed)]
         if self.foreign:
             self.sealing = self._has_sealed(leader)
             if self.sealing and self.stays_sealed:
@@ -457,8 +478,10 @@ class Restore:
                 return node.reachable and (node.sealed or self._has_other_id(node) or time.monotonic() > deadline)
 
             if self.sealing and not self.holdfast:
-                what = f"{url} to receive the snapshot"
-                node = self.waiter.until(lambda: try_node(self._client(url)), is_decided, what, describe=_wrong)
+                goal = f"{url} to receive the snapshot"
+                node = self.waiter.until(
+                    lambda: try_node(self._client(url)), is_decided, goal, describe=_describe_outage
+                )
                 if not node.sealed and not self._has_other_id(node):
                     return node
             self._open(url)
@@ -478,25 +501,25 @@ class Restore:
 
         It can deadlock before it restores anything.
         """
-        self.silent_since = (self.silent_since or time.monotonic()) if leader.silent else 0.0
+        if not leader.silent:
+            self.silent_since = 0.0
+            return
+        if not self.silent_since:
+            self.silent_since = time.monotonic()
+        if self.opened or not self._is_vault(leader.url):
+            return
         seconds = time.monotonic() - self.silent_since
-        if (
-            self._is_vault(leader.url)
-            and leader.silent
-            and not self.opened
-            and seconds > self._allowing_for_size(stalls.SILENCE_S)
-        ):
+        if seconds > self._allowing_for_size(stalls.SILENCE_S):
             raise stalls.silent_leader(leader.url, seconds)
 
     def _read_and_reopen(self, urls: t.Sequence[str], leader: str) -> list[Node]:
-        """Read the servers' states, and unseal any that has sealed itself again after it accepted the snapshot's
-        keys.
-        """
+        """Read the servers' states, and unseal any that has sealed again after it accepted the snapshot's keys."""
         nodes = read_nodes(urls, within(self.cluster.settings, self.waiter))
         for node in nodes:
             if node.url == leader:
                 self._watch(node)
-                self.opened |= self.other_recovery_keys and bool(self.shares) and self._has_other_id(node)
+                if self.other_recovery_keys and self.shares and self._has_other_id(node):
+                    self.opened = True
         if removed := [node.url for node in nodes if node.removed and self._is_vault(node.url)]:
             raise stalls.removed_by_original(removed)
         if self.foreign and self.shares:
@@ -505,33 +528,29 @@ class Restore:
 
     @property
     def revives_keys(self) -> bool:
-        """Return whether the snapshot is from before a rekey of this cluster, so that restoring it makes the replaced
-        keys valid again.
-        """
+        """Return whether the snapshot predates a rekey of this cluster, so that the replaced keys become valid."""
         return self.same_cluster and (self.foreign or self.other_recovery_keys)
 
     @property
     def stays_sealed(self) -> bool:
-        """Return whether the servers stay sealed after the restore: the snapshot needs other unseal keys, and none were
-        given.
-        """
+        """Return whether the servers stay sealed, because the snapshot needs other unseal keys and none were given."""
         return self.foreign and not self.shares and self.contents.seal_type == "shamir"
 
-    def _upload(self, leader: Client, call: str, file: str) -> None:
+    def _upload(self, leader: Client, endpoint: str, file: str) -> None:
         try:
             with open(file, "rb") as stream:
-                leader.upload(f"{RAFT}/{call}", stream, timeout=max(self.waiter.left(), leader.settings.timeout))
+                leader.upload(f"{RAFT}/{endpoint}", stream, timeout=max(self.waiter.left(), leader.settings.timeout))
                 _progress.record(f"sent the snapshot to {leader.url}")
         except OSError as exc:
             raise ArchiveError(f"{self.path} cannot be read: {exc.strerror}") from exc
         except ApiError as exc:
             if not exc.says("i/o timeout"):
                 raise
-            text = (
+            message = (
                 f"{exc}; the upload took longer than the server's http_read_timeout (30s): raise that listener "
                 "setting, restart the server, and try again"
             )
-            raise Refused(text, **exc.details) from exc
+            raise Refused(message, **exc.details) from exc
         except OutcomeUnknown as exc:
             _progress.record("sent the snapshot (not confirmed)")
             raise RaftError(
@@ -539,16 +558,15 @@ class Restore:
             ) from exc
 
     def _has_sealed(self, leader: Client) -> bool:
-        """Wait for the restore on the leader, and return whether it sealed the leader, and so will seal all other
-        servers.
+        """Wait for the restore on the leader, and return whether it sealed it, and so will seal all other servers.
 
         Another cluster's snapshot seals them. A snapshot of this cluster from before a rekey does not. OpenBao and
         Vault restore in the background and serve requests until then, so an unsealed leader counts only after its index
         has advanced. Other clients' writes advance it too, so a seal that is expected is also given some time.
         """
-        expected = Waiter(0 if self.same_cluster else RESTORE_START_TIMEOUT_S)
+        grace_period = Waiter(0 if self.same_cluster else RESTORE_START_TIMEOUT_S)
 
-        def look() -> bool | None:
+        def poll() -> bool | None:
             client = self._client(leader.url)
             node = try_node(client)
             self._watch(node)
@@ -556,10 +574,12 @@ class Restore:
                 return None
             if node.sealed or self._has_other_id(node):
                 return True
-            return False if expected.left() <= 0 and self._has_advanced(node) and routes(client) else None
+            if grace_period.left() <= 0 and self._has_advanced(node) and routes(client):
+                return False
+            return None
 
-        what = f"{leader.url} to have restored the snapshot"
-        return bool(self.waiter.until(look, lambda sealed: sealed is not None, what, tolerate=(Unreachable, ApiError)))
+        goal = f"{leader.url} to have restored the snapshot"
+        return bool(self.waiter.until(poll, lambda sealed: sealed is not None, goal, tolerate=(Unreachable, ApiError)))
 
     def _open(self, url: str, patient: bool = True) -> None:
         """Unseal a server with the snapshot's keys, first waiting for the restore to seal it if necessary.
@@ -567,7 +587,10 @@ class Restore:
         Rejected keys are submitted again, because the server may still be loading the restored state. With `patient`,
         that continues until the module's timeout, and otherwise only briefly.
         """
-        refusals = Waiter(self.waiter.left() if patient else min(KEY_RELOAD_TIMEOUT_S, self.waiter.left()))
+        seconds = self.waiter.left()
+        if not patient:
+            seconds = min(KEY_RELOAD_TIMEOUT_S, seconds)
+        retry_period = Waiter(seconds)
 
         def attempt() -> bool:
             client = self._client(url)
@@ -576,18 +599,11 @@ class Restore:
                 return False
             if not node.sealed:
                 return not self.sealing or self._has_other_id(node)
-            had, needed = (f"{found.threshold} of {found.shares}" for found in (node, self.contents))
-            if had != needed and not self.holdfast and self.contents.seal_type == "shamir":
-                raise RaftError(
-                    f"the snapshot is restored, and {url} stays sealed until it is restarted: OpenBao and Vault go on "
-                    f"asking for {had} shares, and the snapshot needs {needed}. Restart every server, this one first, "
-                    "and unseal each with the snapshot's shares (raft_unseal)",
-                    needs_restart=True,
-                )
+            self._check_key_counts(url, node)
             try:
                 unseal(client, self.shares, self.waiter, wait=False)
             except (SharesRefused, KeyStoreError) as exc:
-                if refusals.left() > 0:
+                if retry_period.left() > 0:
                     raise
                 raise RaftError(
                     f"{exc}. These keys do decrypt the snapshot, so {url} still uses the seal configuration that it "
@@ -597,13 +613,29 @@ class Restore:
                 ) from exc
             return not try_node(client).sealed
 
-        what = f"{url} to be unsealed with the snapshot's shares"
-        self.waiter.until(attempt, bool, what, tolerate=(Unreachable, ApiError, SharesRefused, KeyStoreError))
+        goal = f"{url} to be unsealed with the snapshot's shares"
+        self.waiter.until(attempt, bool, goal, tolerate=(Unreachable, ApiError, SharesRefused, KeyStoreError))
+
+    def _check_key_counts(self, url: str, node: Node) -> None:
+        """Raise RaftError if a sealed OpenBao or Vault server still asks for its old number of unseal keys."""
+        if self._has_same_key_counts(node) or self.holdfast or self.contents.seal_type != "shamir":
+            return
+        current = f"{node.threshold} of {node.shares}"
+        needed = f"{self.contents.threshold} of {self.contents.shares}"
+        raise RaftError(
+            f"the snapshot is restored, and {url} stays sealed until it is restarted: OpenBao and Vault go on "
+            f"asking for {current} shares, and the snapshot needs {needed}. Restart every server, this one first, "
+            "and unseal each with the snapshot's shares (raft_unseal)",
+            needs_restart=True,
+        )
 
     def _settled(self, nodes: t.Sequence[Node]) -> bool:
         """Return whether all servers are unsealed and have the restored state, and a leader serves requests again."""
-        leader = next((node for node in nodes if node.is_leader), None)
-        if leader is None or any(_wrong(node) for node in nodes) or not routes(self._client(leader.url)):
+        leaders = [node for node in nodes if node.is_leader]
+        if not leaders or any(_describe_outage(node) for node in nodes):
+            return False
+        leader = leaders[0]
+        if not routes(self._client(leader.url)):
             return False
         if self.target is None:
             self.target = self._past_restore(leader)
@@ -615,27 +647,29 @@ class Restore:
         The caller waits for all servers to reach this fixed index. The latest index might never be reached while
         clients keep writing.
         """
-        now = try_node(self._client(leader.url))  # `leader` may have been read before the restore finished
-        return (now.committed_index or 0) if now.is_leader and (self.foreign or self._has_advanced(now)) else None
+        current = try_node(self._client(leader.url))  # `leader` may have been read before the restore finished
+        if current.is_leader and (self.foreign or self._has_advanced(current)):
+            return current.committed_index or 0
+        return None
 
     def _has_advanced(self, node: Node) -> bool:
         """Return whether the server has applied a log entry since `observe`. A restore always adds one."""
-        return (node.applied_index or 0) > max((earlier.committed_index or 0 for earlier in self.before), default=0)
+        old_indexes = [earlier.committed_index or 0 for earlier in self.before]
+        return (node.applied_index or 0) > max(old_indexes, default=0)
 
     def _has_other_id(self, node: Node) -> bool:
-        """Return whether a server reports a different cluster ID than before the restore, and so already runs with the
-        snapshot's data.
-        """
-        return node.cluster_id not in ("", *(earlier.cluster_id for earlier in self.before if earlier.url == node.url))
+        """Return whether a server's cluster ID has changed, which shows that it runs with the snapshot's data."""
+        old_ids = [earlier.cluster_id for earlier in self.before if earlier.url == node.url]
+        return node.cluster_id != "" and node.cluster_id not in old_ids
 
     def _behind(self, nodes: t.Sequence[Node]) -> list[Node]:
         return [node for node in nodes if (node.applied_index or 0) < (self.target or 0)]
 
     def _missing(self, nodes: t.Sequence[Node]) -> str:
         """Describe what the restore is still waiting for."""
-        wrong = [_wrong(node) for node in nodes if _wrong(node)]
+        outages = [_describe_outage(node) for node in nodes if _describe_outage(node)]
         behind = [f"{node.url} is at index {node.applied_index or 0} of {self.target}" for node in self._behind(nodes)]
-        return "; ".join(wrong or behind) or "no leader serves requests yet"
+        return "; ".join(outages or behind) or "no leader serves requests yet"
 
     def _client(self, url: str) -> Client:
         return Client(url, within(self.cluster.settings, self.waiter))
@@ -649,7 +683,7 @@ def _stored_shares(path: str) -> t.Sequence[str]:
         return []
 
 
-def _wrong(node: Node) -> str:
+def _describe_outage(node: Node) -> str:
     if not node.reachable:
         return node.error
     if node.sealed:
