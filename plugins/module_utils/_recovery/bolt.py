@@ -16,14 +16,18 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.encoding import MALFORMED, fields, unpack
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, Position, RaftLog, Unreadable
 
-LOG, STATE = "raft/raft.db", "vault.db"
+LOG = "raft/raft.db"
+STATE = "vault.db"
 PAGE = struct.Struct("<QHHI")  # page number, type, number of elements, number of overflow pages
 # magic, version, page size, flags, root page, sequence, free list, page count, transaction, checksum
 META = struct.Struct("<IIIIQQQQQQ")
 BRANCH_ELEMENT = struct.Struct("<IIQ")  # offset, key size, child page
 LEAF_ELEMENT = struct.Struct("<IIII")  # flags, offset, key size, value size
 BUCKET = struct.Struct("<QQ")  # root page, or 0 if the bucket's only page follows; sequence
-MAGIC, VERSION, BRANCH, LEAF = 0xED0CDAED, 2, 1, 2
+MAGIC = 0xED0CDAED
+VERSION = 2
+BRANCH = 1
+LEAF = 2
 PAGE_SIZES = (4096, 8192, 16384, 65536)
 MAX_DEPTH = 32
 CONFIGURATION_ENTRY = 5  # the type of a log entry that changes the membership
@@ -36,7 +40,8 @@ class Database:
 
     def __init__(self, stream: t.BinaryIO) -> None:
         self._file = stream.fileno()
-        valid = [meta for offset in (0, *PAGE_SIZES) if (meta := self._meta(offset))]
+        meta_pages = [self._meta(offset) for offset in (0, *PAGE_SIZES)]
+        valid = [meta for meta in meta_pages if meta]
         if not valid:
             raise ValueError("it has no valid meta page")
         _transaction, self._page_size, self._root, self._page_count = max(valid)
@@ -50,8 +55,11 @@ class Database:
         """
         data = os.pread(self._file, META.size, offset + PAGE.size).ljust(META.size, b"\0")
         magic, version, page_size, _flags, root, _sequence, _free, count, transaction, checksum = META.unpack(data)
-        valid = (magic, version, checksum) == (MAGIC, VERSION, _fnv(data[:-8])) and offset in (0, page_size)
-        return (transaction, page_size, root, count) if valid else None
+        if magic != MAGIC or version != VERSION or checksum != _fnv(data[:-8]):
+            return None
+        if offset not in (0, page_size):
+            return None
+        return transaction, page_size, root, count
 
     def bucket(self, name: bytes) -> Items:
         """Yield the keys and values of a top-level bucket, from the highest key down."""
@@ -63,8 +71,8 @@ class Database:
 
     def _page(self, number: int) -> bytes:
         offset = min(number, self._page_count) * self._page_size
-        found, _kind, _count, overflow = PAGE.unpack(os.pread(self._file, PAGE.size, offset))
-        if found != number or number + overflow >= self._page_count:
+        stored_number, _kind, _count, overflow = PAGE.unpack(os.pread(self._file, PAGE.size, offset))
+        if stored_number != number or number + overflow >= self._page_count:
             raise ValueError(f"page {number} is invalid")
         return os.pread(self._file, (overflow + 1) * self._page_size, offset)
 
@@ -74,12 +82,12 @@ class Database:
             raise ValueError(f"page {number} is invalid")
         for element in reversed(range(PAGE.size, PAGE.size + count * LEAF_ELEMENT.size, LEAF_ELEMENT.size)):
             if kind == BRANCH:
-                yield from self._items(self._page(BRANCH_ELEMENT.unpack_from(page, element)[2]), depth + 1)
+                _offset, _key_size, child = BRANCH_ELEMENT.unpack_from(page, element)
+                yield from self._items(self._page(child), depth + 1)
             else:
                 _flags, offset, key_size, value_size = LEAF_ELEMENT.unpack_from(page, element)
-                yield t.cast(
-                    "tuple[bytes, bytes]", struct.unpack_from(f"{key_size}s{value_size}s", page, element + offset)
-                )
+                key, value = struct.unpack_from(f"{key_size}s{value_size}s", page, element + offset)
+                yield key, value
 
 
 def _fnv(data: bytes) -> int:
@@ -107,21 +115,21 @@ def _from_file(path: str, parse: t.Callable[[Database], T]) -> T:
     except OSError as exc:
         raise Unreadable(f"{path} cannot be read: {exc.strerror}") from None
     except (*MALFORMED, struct.error) as exc:
-        raise Unreadable(
-            f"{path} is damaged: "
-            f"{exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
-        ) from None
+        raise Unreadable.damaged(path, exc) from None
 
 
 def _state(database: Database) -> tuple[Position, tuple[Peer, ...]]:
     """Return the position and the membership that the server has applied to its state."""
     values = dict(database.bucket(b"config"))
     position = dict(fields(values.get(b"latest_indexes", b"")))
-    servers = [dict(fields(server)) for number, server in fields(values.get(b"latest_config", b"")) if number == 2]
-    members = tuple(
-        Peer(server[2].decode(), server.get(3, b"").decode(), voter=not server.get(1)) for server in servers
-    )
-    return Position(int(position.get(1, 0)), int(position.get(2, 0))), members
+    members = []
+    for number, encoded in fields(values.get(b"latest_config", b"")):
+        if number == 2:
+            server = dict(fields(encoded))
+            members.append(
+                Peer(node_id=server[2].decode(), address=server.get(3, b"").decode(), voter=not server.get(1))
+            )
+    return Position(term=int(position.get(1, 0)), entry=int(position.get(2, 0))), tuple(members)
 
 
 def _log(database: Database, applied: int) -> tuple[Position, tuple[Peer, ...]]:
@@ -135,9 +143,11 @@ def _log(database: Database, applied: int) -> tuple[Position, tuple[Peer, ...]]:
         last = last or Position(int(entry[b"Term"]), index)
         if entry[b"Type"] == CONFIGURATION_ENTRY and index >= applied:
             servers = unpack(entry[b"Data"])[b"Servers"]
-            return last, tuple(
-                Peer(server[b"ID"].decode(), server[b"Address"].decode(), not server[b"Suffrage"]) for server in servers
-            )
+            return last, tuple(_peer(server) for server in servers)
         if index <= applied:
             break
     return last or Position(0, 0), ()
+
+
+def _peer(server: t.Mapping[bytes, t.Any]) -> Peer:
+    return Peer(server[b"ID"].decode(), server[b"Address"].decode(), voter=not server[b"Suffrage"])

@@ -37,7 +37,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import
 # its name.
 DATA = ("raft", bolt.STATE, "identity")
 FOLDER = "before-recovery-"
-COPYING, MOVING = ".copying", ".moving"
+COPYING = ".copying"
+MOVING = ".moving"
 RECORD = "recovery.json"
 VAULT_WAL = "raft/wal/wal-meta.db"
 PEERS = "raft/peers.json"
@@ -46,9 +47,7 @@ ATTEMPTS = 3  # A running server may replace a page or a segment while it is bei
 
 
 class Record(t.TypedDict):
-    """The record of a recovery: the survivor's term and index before it, and the old members that took no part in
-    it.
-    """
+    """The record of a recovery: the survivor's term and index before it, and the old members that took no part."""
 
     position: list[int]
     absent: list[str]
@@ -70,10 +69,15 @@ def read_log(path: str) -> RaftLog | None:
         raise Unreadable(f"the log segments in {path}/raft are missing")
     else:
         return None
+    log = _read_with_retries(reader, path)
+    return log if log.members else None
+
+
+def _read_with_retries(reader: t.Callable[[str], RaftLog], path: str) -> RaftLog:
     for _attempt in range(ATTEMPTS - 1):
         with contextlib.suppress(Unreadable):
-            return log if (log := reader(path)).members else None
-    return log if (log := reader(path)).members else None
+            return reader(path)
+    return reader(path)
 
 
 class DataDirectory:
@@ -95,12 +99,7 @@ class DataDirectory:
         """Return the size of the data in bytes."""
         total = 0
         for name in self._entries():
-            path = f"{self.path}/{name}"
-            for file in (
-                [f"{folder}/{file}" for folder, _folders, files in os.walk(path) for file in files]
-                if os.path.isdir(path)
-                else [path]
-            ):
+            for file in _files_in(f"{self.path}/{name}"):
                 with contextlib.suppress(FileNotFoundError):  # The server may be running.
                     total += os.path.getsize(file)
         return total
@@ -113,24 +112,27 @@ class DataDirectory:
         path = self.path
         while not os.path.exists(path):
             path = os.path.dirname(path)
-        return (
-            shutil.disk_usage(path).free
-            + sum(DataDirectory(folder).size() for folder in self._folders(COPYING))
-            - SPARE_BYTES
-        )
+        free_bytes = shutil.disk_usage(path).free
+        reclaimable_bytes = sum(DataDirectory(folder).size() for folder in self._folders(COPYING))
+        return free_bytes + reclaimable_bytes - SPARE_BYTES
 
     def current_copy(self) -> str:
         """Return the newest folder if it has the same log as the directory, or else ""."""
-        return next(filter(self._has_same_log, self._folders()[-1:]), "")
+        folders = self._folders()
+        if folders and self._has_same_log(folders[-1]):
+            return folders[-1]
+        return ""
 
     def _has_same_log(self, folder: str) -> bool:
         with contextlib.suppress(Unreadable):
-            return (log := read_log(folder)) is not None and log == self.log()
+            log = read_log(folder)
+            return log is not None and log == self.log()
         return False
 
     def keep_copy(self) -> str:
         """Copy the data into a new folder, and return its path. Raise RaftError if there is too little space."""
-        if (missing := self.size() - self.free()) > 0:
+        missing = self.size() - self.free()
+        if missing > 0:
             raise RaftError(
                 f"{self.path} needs {missing // 2**20 + 1} MiB more free space for a copy of its data. Free it, and "
                 "run again"
@@ -149,7 +151,10 @@ class DataDirectory:
     def move_aside(self) -> str:
         """Move the data into a folder, so that the server starts empty. Return the folder's path."""
         interrupted = self._folders(MOVING)
-        folder = interrupted.pop() if interrupted and self._can_resume(interrupted[-1]) else self._new_folder(MOVING)
+        if interrupted and self._can_resume(interrupted[-1]):
+            folder = interrupted.pop()
+        else:
+            folder = self._new_folder(MOVING)
         for name in self._entries():
             _move(f"{self.path}/{name}", f"{folder}/{name}")
         for older in interrupted:
@@ -167,25 +172,28 @@ class DataDirectory:
 
     def old_position(self) -> Position:
         """Return the position of the log in the newest folder, or zeros if there is none that can be read."""
-        for folder in self._folders()[-1:]:
+        if folders := self._folders():
             with contextlib.suppress(Unreadable):
-                if log := read_log(folder):
+                if log := read_log(folders[-1]):
                     return log.position
         return Position(0, 0)
 
     def record(self) -> Record | None:
         """Return the record of the newest recovery that this server survived."""
-        for path in self._records()[-1:]:
+        if paths := self._records():
             with contextlib.suppress(ValueError, TypeError, KeyError):
-                found = json.loads(text_of(path))
+                document = json.loads(text_of(paths[-1]))
                 return Record(
-                    position=list(found["position"]), absent=list(found["absent"]), finished=bool(found["finished"])
+                    position=list(document["position"]),
+                    absent=list(document["absent"]),
+                    finished=bool(document["finished"]),
                 )
         return None
 
     def write_record(self, record: Record, folder: str = "") -> None:
         """Write a record into `folder`, or replace the newest one."""
-        _write_json(f"{folder}/{RECORD}" if folder else self._records()[-1], record)
+        path = f"{folder}/{RECORD}" if folder else self._records()[-1]
+        _write_json(path, record)
 
     def write_peers(self, node_id: str, address: str) -> None:
         """Write the file that makes OpenBao or Vault the only voter when it is next unsealed."""
@@ -196,26 +204,22 @@ class DataDirectory:
         return os.path.exists(f"{self.path}/{PEERS}")
 
     def _entries(self) -> list[str]:
-        paths = {name: f"{self.path}/{name}" for name in DATA}
-        return [
-            name
-            for name, path in paths.items()
-            if (set(os.listdir(path)) - {LOST_AND_FOUND} if os.path.isdir(path) else os.path.exists(path))
-        ]
+        return [name for name in DATA if _holds_data(f"{self.path}/{name}")]
 
     def _folders(self, suffix: str = "") -> list[str]:
-        return sorted(
-            path for path in glob.glob(f"{glob.escape(self.path)}/{FOLDER}*Z{suffix}") if not os.path.islink(path)
-        )
+        paths = glob.glob(f"{glob.escape(self.path)}/{FOLDER}*Z{suffix}")
+        return sorted(path for path in paths if not os.path.islink(path))
 
     def _records(self) -> list[str]:
         return [f"{folder}/{RECORD}" for folder in self._folders() if os.path.exists(f"{folder}/{RECORD}")]
 
     def _new_folder(self, suffix: str) -> str:
         now = time.time()
-        while glob.glob(
-            glob.escape(name := f"{self.path}/{FOLDER}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}") + "*"
-        ):
+        while True:
+            timestamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now))
+            name = f"{self.path}/{FOLDER}{timestamp}"
+            if not glob.glob(glob.escape(name) + "*"):
+                break
             now += 1
         os.mkdir(name + suffix, 0o700)
         _take_owner(name + suffix, os.stat(self.path))
@@ -228,6 +232,23 @@ class DataDirectory:
         os.rename(folder, name)
         _files.sync(self.path)
         return name
+
+
+def _holds_data(path: str) -> bool:
+    """Return whether `path` is a file, or a directory with content."""
+    if os.path.isdir(path):
+        return any(name != LOST_AND_FOUND for name in os.listdir(path))
+    return os.path.exists(path)
+
+
+def _files_in(path: str) -> list[str]:
+    """Return all files below a directory, or `path` itself if it is not a directory."""
+    if not os.path.isdir(path):
+        return [path]
+    files = []
+    for folder, _folders, names in os.walk(path):
+        files += [f"{folder}/{name}" for name in names]
+    return files
 
 
 def _copy(source: str, target: str) -> None:
@@ -264,19 +285,18 @@ def _move(source: str, target: str) -> None:
                 raise
     _copy(source, target)
     _files.sync(os.path.dirname(target))
-    if faults := remove(source):
+    if failures := remove(source):
         raise RaftError(
-            f"the data was copied to {target}, but this could not be removed: {', '.join(faults)}. Remove it, and run "
-            "again"
+            f"the data was copied to {target}, but this could not be removed: {', '.join(failures)}. Remove it, and "
+            "run again"
         )
 
 
 def _write_json(path: str, content: object) -> None:
     """Replace a file durably. It gets the owner of its directory."""
     directory = os.stat(os.path.dirname(path))
-    _files.write(
-        path, json.dumps(content).encode(), owner=(directory.st_uid, directory.st_gid) if os.getuid() == 0 else None
-    )
+    owner = (directory.st_uid, directory.st_gid) if os.getuid() == 0 else None
+    _files.write(path, json.dumps(content).encode(), owner=owner)
 
 
 def _take_owner(path: str, model: os.stat_result) -> None:

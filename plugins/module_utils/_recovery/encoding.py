@@ -12,21 +12,23 @@ CONSTANTS = {0xC0: None, 0xC2: False, 0xC3: True}
 # The MessagePack types whose first byte is followed by a number: the kind of value, and the size of that number in
 # bytes.
 SIZED = {
-    **{first + step: ("bytes", 1 << step) for first in (0xC4, 0xD9) for step in range(3)},
+    **{0xC4 + step: ("bytes", 1 << step) for step in range(3)},
     **{0xC7 + step: ("extension", 1 << step) for step in range(3)},
     **{0xCC + step: ("unsigned", 1 << step) for step in range(4)},
     **{0xD0 + step: ("signed", 1 << step) for step in range(4)},
-    **{first + step: (kind, 2 << step) for first, kind in ((0xDC, "array"), (0xDE, "map")) for step in range(2)},
+    **{0xD9 + step: ("bytes", 1 << step) for step in range(3)},
+    0xDC: ("array", 2),
+    0xDD: ("array", 4),
+    0xDE: ("map", 2),
+    0xDF: ("map", 4),
 }
 # The types that contain their number in the first byte.
 FIXED = {
     **{byte: ("unsigned", byte) for byte in range(0x80)},
     **{0xE0 + step: ("signed", step - 32) for step in range(32)},
-    **{
-        first + size: (kind, size)
-        for first, kind, count in ((0x80, "map", 16), (0x90, "array", 16), (0xA0, "bytes", 32))
-        for size in range(count)
-    },
+    **{0x80 + size: ("map", size) for size in range(16)},
+    **{0x90 + size: ("array", size) for size in range(16)},
+    **{0xA0 + size: ("bytes", size) for size in range(32)},
     **{0xD4 + step: ("extension", 1 << step) for step in range(5)},
     0xCA: ("bytes", 4),
     0xCB: ("bytes", 8),
@@ -39,7 +41,8 @@ class _Reader:
     """A position in a sequence of bytes."""
 
     def __init__(self, data: bytes) -> None:
-        self._data, self._offset = data, 0
+        self._data = data
+        self._offset = 0
 
     @property
     def finished(self) -> bool:
@@ -71,7 +74,11 @@ class _Reader:
             return [self.packed() for _item in range(number)]
         if kind == "map":
             return {self.packed(): self.packed() for _item in range(number)}
-        return number if kind.endswith("signed") else self.take(number + (kind == "extension"))
+        if kind == "bytes":
+            return self.take(number)
+        if kind == "extension":
+            return self.take(number + 1)  # Its size does not count the byte with its type.
+        return number
 
 
 def unpack(data: bytes) -> t.Any:
@@ -83,9 +90,7 @@ def unpack(data: bytes) -> t.Any:
 
 
 def fields(data: bytes) -> t.Iterator[tuple[int, t.Any]]:
-    """Yield the number and value of each field of a Protocol Buffers message that has only integers and byte
-    strings.
-    """
+    """Yield the number and value of each field of a Protocol Buffers message of integers and byte strings."""
     reader = _Reader(data)
     while not reader.finished:
         number, wire_type = divmod(reader.varint(), 8)

@@ -15,6 +15,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 class Unreadable(RaftError):
     """A Raft log is damaged, incomplete or in an unknown format."""
 
+    @classmethod
+    def damaged(cls, path: str, cause: Exception) -> Unreadable:
+        """Return the error for a file that could not be parsed. Only the readers' own messages are quoted."""
+        if isinstance(cause, ValueError) and not isinstance(cause, UnicodeError):
+            return cls(f"{path} is damaged: {cause}")
+        return cls(f"{path} is damaged: a record is invalid")
+
 
 class Unsupported(Unreadable):
     """A Raft log has a known format that cannot be read here. It may be sound."""

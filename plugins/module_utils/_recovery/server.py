@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import os
 import pwd
@@ -34,7 +33,9 @@ class Server:
     """The service of an installation, under systemd or under the collection's supervisor."""
 
     def __init__(self, module: AnsibleModule, installation: Installation, data_dir: str) -> None:
-        self._module, self._installation, self._data_dir = module, installation, data_dir
+        self._module = module
+        self._installation = installation
+        self._data_dir = data_dir
 
     @functools.cached_property
     def _unit(self) -> dict[str, str]:
@@ -42,20 +43,21 @@ class Server:
 
         A property that has several lines is joined with spaces.
         """
-        found: dict[str, str] = {}
-        for line in self._systemctl("show", "-p", PROPERTIES).splitlines() if self._installation.unit else ():
+        if not self._installation.unit:
+            return {}
+        properties: dict[str, str] = {}
+        for line in self._systemctl("show", "-p", PROPERTIES).splitlines():
             name, _sign, value = line.partition("=")
-            found[name] = f"{found.get(name, '')} {value}".strip()
-        return found
+            properties[name] = f"{properties.get(name, '')} {value}".strip()
+        return properties
 
     def _systemctl(self, *arguments: str) -> str:
         command = ["systemctl", *arguments, self._installation.unit]
         status, output, error = self._module.run_command(command)
         if status:
             log = self._installation.commands["log"]
-            raise RaftError(
-                f"{shlex.join(command)} failed: {' '.join((error or output).split())}. See the server's log: {log}"
-            )
+            reason = " ".join((error or output).split())
+            raise RaftError(f"{shlex.join(command)} failed: {reason}. See the server's log: {log}")
         return str(output)
 
     @property
@@ -109,7 +111,8 @@ class Server:
             os.makedirs(self._data_dir)
             _progress.record(f"created {self._data_dir}")
             os.chmod(self._data_dir, 0o700)
-            if (user := self._unit.get("User")) and os.getuid() == 0:
+            user = self._unit.get("User")
+            if user and os.getuid() == 0:
                 account = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)
                 os.chown(self._data_dir, account.pw_uid, account.pw_gid)
         if not self.running:
@@ -120,25 +123,23 @@ class Server:
 
     def has_recover_command(self) -> bool:
         """Return whether the installed holdfast has the command `operator raft recover`."""
-        done = self._run("-help")
-        return "-ignore-quorum" in done.stdout + done.stderr
+        process = self._run("-help")
+        return "-ignore-quorum" in process.stdout + process.stderr
 
     def recover_command(self, *flags: str) -> str:
         """Run `holdfast operator raft recover` and return its output.
 
         Raise RaftError with its message if it refuses.
         """
-        done = self._run(*(f"-config={file}" for file in self._installation.settings.files), *flags)
-        if done.returncode:
-            raise RaftError(
-                f"holdfast {' '.join(RECOVER)} refused: {' '.join((done.stderr or done.stdout).split()).rstrip('.')}"
-            )
-        return done.stdout
+        config_flags = [f"-config={file}" for file in self._installation.settings.files]
+        process = self._run(*config_flags, *flags)
+        if process.returncode:
+            reason = " ".join((process.stderr or process.stdout).split()).rstrip(".")
+            raise RaftError(f"holdfast {' '.join(RECOVER)} refused: {reason}")
+        return process.stdout
 
     def _run(self, *flags: str) -> subprocess.CompletedProcess[str]:
-        """Run the command as the owner of the log and with the service's environment, which the configuration may refer
-        to.
-        """
+        """Run the command as the log's owner, with the service's environment, which the configuration may use."""
         owner = os.stat(f"{self._data_dir}/raft")
         # The module's own run_command cannot change the account.
         return subprocess.run(  # pylint: disable=ansible-bad-function
@@ -158,11 +159,11 @@ def listening(peers: t.Sequence[Peer]) -> list[str]:
     """Return the node IDs of the peers whose cluster port accepts a connection from this host."""
 
     def accepts(peer: Peer) -> bool:
-        with contextlib.suppress(OSError, ValueError), socket.create_connection(
-            endpoint(peer.address), CONNECT_TIMEOUT_S
-        ):
-            return True
-        return False
+        try:
+            with socket.create_connection(endpoint(peer.address), CONNECT_TIMEOUT_S):
+                return True
+        except (OSError, ValueError):
+            return False
 
     with ThreadPoolExecutor(max_workers=max(1, len(peers))) as pool:
         return [peer.node_id for peer, accepted in zip(peers, pool.map(accepts, peers)) if accepted]

@@ -56,7 +56,8 @@ class _Replay:
         elif kind in (SNAP, RESET):
             self.snapshot = unpack(payload)
             if kind == RESET:
-                self.position, self.memberships = Position(self.snapshot[1], self.snapshot[0]), {}
+                self.position = Position(self.snapshot[1], self.snapshot[0])
+                self.memberships = {}
         elif kind == REMOVED:
             self.removed = True
         elif kind not in KINDS:
@@ -68,17 +69,21 @@ class _Replay:
             raise ValueError(f"it has the unknown format {number}")
         if self.node_id and self.position != (term, index):
             raise ValueError("entries before it are missing")
-        self.position, self.snapshot = Position(term, index), snapshot or []
-        self.node_id, self.cluster_id = node_id.decode(), cluster_id.decode()
+        self.position = Position(term, index)
+        self.snapshot = snapshot or []
+        self.node_id = node_id.decode()
+        self.cluster_id = cluster_id.decode()
 
     def members(self) -> tuple[Peer, ...]:
-        packed = (
-            self.memberships[max(self.memberships)] if self.memberships else self.snapshot[5] if self.snapshot else b""
-        )
-        return tuple(
-            Peer(member[0].decode(), member[1].decode(), member[2] == VOTER)
-            for member in (unpack(packed)[1] if packed else ())
-        )
+        packed = b""
+        if self.memberships:
+            packed = self.memberships[max(self.memberships)]
+        elif self.snapshot:
+            packed = self.snapshot[5]
+        if not packed:
+            return ()
+        members = unpack(packed)[1]
+        return tuple(Peer(member[0].decode(), member[1].decode(), member[2] == VOTER) for member in members)
 
 
 def segments(directory: str) -> list[str]:
@@ -88,7 +93,9 @@ def segments(directory: str) -> list[str]:
 
 def read(directory: str) -> RaftLog:
     """Read a data directory of holdfast. Raise Unreadable if data that was once durable is missing or damaged."""
-    replay, end, path = _Replay(), (0, 0), f"{directory}/raft"
+    replay = _Replay()
+    end = (0, 0)
+    path = f"{directory}/raft"
     try:
         for path in segments(directory):
             sequence = int(path[-20:-4])
@@ -105,10 +112,7 @@ def read(directory: str) -> RaftLog:
     except OSError as exc:
         raise Unreadable(f"{path} cannot be read: {exc.strerror}") from None
     except (*MALFORMED, struct.error) as exc:
-        raise Unreadable(
-            f"{path} is damaged: "
-            f"{exc if isinstance(exc, ValueError) and not isinstance(exc, UnicodeError) else 'a record is invalid'}"
-        ) from None
+        raise Unreadable.damaged(path, exc) from None
 
 
 def _replay_segment(replay: _Replay, sequence: int, data: bytes) -> int:
@@ -120,8 +124,10 @@ def _replay_segment(replay: _Replay, sequence: int, data: bytes) -> int:
     later = data.find(FLUSH_MAGIC, end + RECORD.size)
     while later >= 0:  # Each write begins with a record that says how much was durable before it.
         record = _record(sequence, data, later - RECORD.size)
-        if record and record[0] == FLUSH and int.from_bytes(record[1][len(FLUSH_MAGIC) :], "little") > end:
-            raise ValueError(f"the record at offset {end} is invalid")
+        if record and record[0] == FLUSH:
+            durable_size = int.from_bytes(record[1][len(FLUSH_MAGIC) :], "little")
+            if durable_size > end:
+                raise ValueError(f"the record at offset {end} is invalid")
         later = data.find(FLUSH_MAGIC, later + 1)
     return end
 
@@ -132,17 +138,14 @@ def _record(sequence: int, data: bytes, offset: int) -> tuple[int, bytes] | None
         return None
     size, checksum, kind = RECORD.unpack_from(data, offset)
     payload = data[offset + RECORD.size : offset + RECORD.size + size]
-    return (
-        (kind, payload)
-        if kind and checksum == zlib.crc32(payload, zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF))
-        else None
-    )
+    seed = zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF)
+    if not kind or checksum != zlib.crc32(payload, seed):
+        return None
+    return kind, payload
 
 
 def _durable_end(marker: bytes) -> tuple[int, int]:
-    """Return the segment and the offset that the log is known to have reached, from the content of the file
-    `newest`.
-    """
+    """Return the segment and offset that the log has reached according to the content of the file `newest`."""
     ends = []
     for slot in MARKER_SLOTS:
         size, checksum = MARKER.unpack_from(marker, slot)
