@@ -27,8 +27,11 @@ class Rule(t.NamedTuple):
     permanent: bool = True
 
     def __str__(self) -> str:
-        place = f" in the zone {self.zone} ({'permanent' if self.permanent else 'running'})" if self.zone else ""
-        return f"{self.port}/tcp from {self.source or 'anywhere'}{place}"
+        text = f"{self.port}/tcp from {self.source or 'anywhere'}"
+        if self.zone:
+            lifetime = "permanent" if self.permanent else "running"
+            text += f" in the zone {self.zone} ({lifetime})"
+        return text
 
 
 class Firewall(abc.ABC):
@@ -77,7 +80,9 @@ class Firewall(abc.ABC):
     def _run(self, program: str, *arguments: str, check: bool = True) -> str:
         """Return a command's output. With `check`, raise RaftError if it fails."""
         path = self._module.get_bin_path(program)
-        code, out, err = 127, "", "it is not installed"
+        code = 127
+        out = ""
+        err = "it is not installed"
         if path:
             code, out, err = self._module.run_command(
                 [path, *arguments], environ_update={"LC_ALL": "C", "LANGUAGE": "C"}

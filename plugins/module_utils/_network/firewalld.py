@@ -38,31 +38,26 @@ class Firewalld(Firewall):
         return {Rule(port, source, zone, permanent) for permanent in (False, True)}
 
     def for_everyone(self, port: int, addresses: t.Iterable[str]) -> set[Rule]:
-        zones = {
-            zone
-            for address in addresses
-            for zone in (self._source_zone(address), self._interface_zone(address))
-            if zone
-        }
+        zones = set()
+        for address in addresses:
+            zones.add(self._source_zone(address))
+            zones.add(self._interface_zone(address))
+        zones.discard("")
+        if not zones:
+            zones.add(self._default_zone)
         # Clients such as the controller may have their own zone. One with another target accepts everything, or is a
         # block list.
-        clients = {
-            zone
-            for zone in self._running
-            if self._values(zone, "sources") and self._values(zone, "target") == ["default"]
-        }
-        return {
-            Rule(port, "", zone, permanent)
-            for zone in (zones or {self._default_zone}) | clients
-            for permanent in (False, True)
-        }
+        for zone in self._running:
+            if self._values(zone, "sources") and self._values(zone, "target") == ["default"]:
+                zones.add(zone)
+        return {Rule(port, "", zone, permanent) for zone in zones for permanent in (False, True)}
 
     def existing(self, rules: set[Rule]) -> set[Rule]:
-        return {
-            rule
-            for rule in rules
-            if _rich(rule) in (self._permanent if rule.permanent else self._running).get(rule.zone, ())
-        }
+        return {rule for rule in rules if self._has_rule(rule)}
+
+    def _has_rule(self, rule: Rule) -> bool:
+        zones = self._permanent if rule.permanent else self._running
+        return _rich(rule) in zones.get(rule.zone, ())
 
     def add(self, rules: set[Rule]) -> None:
         self._change("add", rules)
@@ -73,23 +68,25 @@ class Firewalld(Firewall):
     @classmethod
     def advice(cls, rule: Rule) -> str:
         zone = f"--zone={rule.zone} " if rule.zone else ""
-        opens = f"--add-rich-rule='{_rich(rule)}'".replace('"', "") if rule.source else f"--add-port={rule.port}/tcp"
+        if rule.source:
+            opens = f"--add-rich-rule='{_rich(rule)}'".replace('"', "")
+        else:
+            opens = f"--add-port={rule.port}/tcp"
         return f"firewall-cmd {zone}{opens} && firewall-cmd --permanent {zone}{opens}"
 
     def _change(self, verb: str, rules: set[Rule]) -> None:
         for zone, permanent in sorted({(rule.zone, rule.permanent) for rule in rules}):
-            options = [
-                f"--{verb}-rich-rule={_rich(rule)}"
-                for rule in sorted(rules)
-                if (rule.zone, rule.permanent) == (zone, permanent)
-            ]
+            batch = [rule for rule in rules if rule.zone == zone and rule.permanent == permanent]
+            options = [f"--{verb}-rich-rule={_rich(rule)}" for rule in sorted(batch)]
             self._command(permanent, f"--zone={zone}", *options)
             _progress.record(f"changed the rules of the firewalld zone {zone}")
 
     def _command(self, permanent: bool, *options: str) -> str:
         if not self.active:
             return self._run("firewall-offline-cmd", *options) if permanent else ""
-        return self._run(self.program, *["--permanent"] * permanent, *options)
+        if permanent:
+            return self._run(self.program, "--permanent", *options)
+        return self._run(self.program, *options)
 
     @functools.cached_property
     def _running(self) -> Zones:
@@ -106,43 +103,52 @@ class Firewalld(Firewall):
     @functools.cached_property
     def _networks(self) -> list[tuple[str, str]]:
         """Return each zone's sources, in the order in which firewalld tries them."""
-        found = []
-        for zone in sorted(
-            self._running, key=lambda zone: ([int(value) for value in self._values(zone, "ingress-priority")], zone)
-        ):
+        zone_networks = []
+        for zone in sorted(self._running, key=self._precedence):
             for source in self._values(zone, "sources"):
                 ipset = source.partition("ipset:")[2]
-                networks = (
-                    self._run(self.program, f"--ipset={ipset}", "--get-entries", check=False).split()
-                    if ipset
-                    else [source]
-                )
-                found += [(zone, network) for network in networks]
-        return found
+                if ipset:
+                    networks = self._run(self.program, f"--ipset={ipset}", "--get-entries", check=False).split()
+                else:
+                    networks = [source]
+                zone_networks += [(zone, network) for network in networks]
+        return zone_networks
+
+    def _precedence(self, zone: str) -> tuple[list[int], str]:
+        priority = [int(value) for value in self._values(zone, "ingress-priority")]
+        return priority, zone
 
     def _values(self, zone: str, key: str) -> list[str]:
-        return next((line.split()[1:] for line in self._running[zone] if line.startswith(f"{key}:")), [])
+        for line in self._running[zone]:
+            if line.startswith(f"{key}:"):
+                return line.split()[1:]
+        return []
 
     def _source_zone(self, address: str) -> str:
-        return next((zone for zone, network in self._networks if contains(network, address)), "")
+        for zone, network in self._networks:
+            if contains(network, address):
+                return zone
+        return ""
 
     def _interface_zone(self, address: str) -> str:
         """Return the zone of the interface that has `address`, or else of the one that leads to it."""
-        found = re.match(r"\d+: (\S+)", self._run("ip", "-o", "address", "show", "to", address, check=False))
-        found = found or re.search(r" dev (\S+)", self._run("ip", "-o", "route", "get", address, check=False))
-        interface = found.group(1) if found else ""
+        match = re.match(r"\d+: (\S+)", self._run("ip", "-o", "address", "show", "to", address, check=False))
+        match = match or re.search(r" dev (\S+)", self._run("ip", "-o", "route", "get", address, check=False))
+        interface = match.group(1) if match else ""
         for zone in self._running:
-            if any(
-                name == interface or (name[-1] in "+*" and interface.startswith(name[:-1]))
-                for name in self._values(zone, "interfaces")
-            ):
-                return zone
+            for name in self._values(zone, "interfaces"):
+                is_wildcard = name[-1] in "+*"
+                if name == interface or (is_wildcard and interface.startswith(name[:-1])):
+                    return zone
         return self._default_zone
 
 
 def _rich(rule: Rule) -> str:
     """Return a rule as firewalld prints it."""
-    source = f'family="ipv{6 if ":" in rule.source else 4}" source address="{rule.source}" ' if rule.source else ""
+    source = ""
+    if rule.source:
+        family = "ipv6" if ":" in rule.source else "ipv4"
+        source = f'family="{family}" source address="{rule.source}" '
     return f'rule {source}port port="{rule.port}" protocol="tcp" accept'
 
 

@@ -90,17 +90,18 @@ def _bind(host: str, port: int) -> socket.socket:
 
 def _serve(control: socket.socket, listeners: list[socket.socket], deadline: float) -> None:
     sockets = [*listeners, control]
-    # SSH would wait for its pipes.
-    for descriptor in set(map(int, os.listdir("/proc/self/fd"))) - {one.fileno() for one in sockets}:
+    inherited = {int(name) for name in os.listdir("/proc/self/fd")}
+    needed = {listener.fileno() for listener in sockets}
+    for descriptor in inherited - needed:  # SSH would wait for its pipes.
         with contextlib.suppress(OSError):
             os.close(descriptor)
-    while (left := deadline - time.monotonic()) > 0:
-        ready = select.select(sockets, [], [], left)[0]
+    while (seconds_left := deadline - time.monotonic()) > 0:
+        ready = select.select(sockets, [], [], seconds_left)[0]
         if control in ready:
             break
         for listener in ready:
             with contextlib.suppress(OSError):
                 listener.setblocking(False)
                 listener.accept()[0].close()
-    for one in sockets:
-        one.close()
+    for listener in sockets:
+        listener.close()

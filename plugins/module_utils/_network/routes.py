@@ -21,10 +21,10 @@ def is_loopback(host: str) -> bool:
 def resolve(host: str) -> list[str]:
     """Return the IPv4 and IPv6 addresses of a name or address, or none if it cannot be resolved."""
     try:
-        found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+        entries = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError):
         return []
-    return sorted({str(entry[4][0]).partition("%")[0] for entry in found})
+    return sorted({str(entry[4][0]).partition("%")[0] for entry in entries})
 
 
 def source_for(host: str) -> str:

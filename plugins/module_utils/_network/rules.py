@@ -29,6 +29,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._network import port
 from ansible_collections.holdfast.raft.plugins.module_utils._network.backend import Firewall, Rule
 from ansible_collections.holdfast.raft.plugins.module_utils._network.firewalld import Firewalld
 from ansible_collections.holdfast.raft.plugins.module_utils._network.ufw import Ufw
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NetworkFacts
 
 RECORDS = "/var/lib/holdfast-firewall"
 FIREWALLS: dict[str, type[Firewall]] = {Firewalld.name: Firewalld, Ufw.name: Ufw}
@@ -36,9 +37,7 @@ FIREWALLS: dict[str, type[Firewall]] = {Firewalld.name: Firewalld, Ufw.name: Ufw
 
 @dataclasses.dataclass
 class Record:
-    """The server's pairs of API and cluster port, the members' IP addresses by node ID, and the added rules by
-    firewall.
-    """
+    """A server's pairs of API and cluster port, the members' addresses by node ID, and added rules by firewall."""
 
     ports: list[list[int]]
     members: dict[str, list[str]]
@@ -49,12 +48,11 @@ class Record:
         """Read a record, which is empty if the file is missing. Raise RaftError if it is damaged."""
         try:
             with open(path, encoding="utf-8") as stream:
-                found = json.load(stream)
-            return cls(
-                found["ports"],
-                found["members"],
-                {name: [Rule(*rule) for rule in rules] for name, rules in found["rules"].items()},
-            )
+                document = json.load(stream)
+            rules = {}
+            for name, stored_rules in document["rules"].items():
+                rules[name] = [Rule(*fields) for fields in stored_rules]
+            return cls(document["ports"], document["members"], rules)
         except FileNotFoundError:
             return cls([], {}, {})
         except (ValueError, KeyError, TypeError, AttributeError):
@@ -67,15 +65,33 @@ class Record:
             os.makedirs(RECORDS, 0o755, exist_ok=True)
             _files.write(path, json.dumps(vars(self)).encode(), 0o644)
 
+    def update(self, port_pairs: list[list[int]], members: dict[str, list[str]], keep_old: bool) -> None:
+        """Set the ports and the members' addresses. With `keep_old`, add them to the recorded ones."""
+        old_pairs = self.ports if keep_old else []
+        old_members = self.members if keep_old else {}
+        self.ports = port_pairs + [pair for pair in old_pairs if pair not in port_pairs]
+        self.members = {}
+        for name in {*old_members, *members}:
+            self.members[name] = sorted({*old_members.get(name, ()), *members.get(name, ())})
+
+
+class _RuleChanges(t.NamedTuple):
+    """The changes to one firewall."""
+
+    add: set[Rule]
+    remove: set[Rule]
+    owned: set[Rule]  # The server's rules while the change is under way.
+    owned_afterwards: set[Rule]
+
 
 def record_path(options: t.Mapping[str, t.Any]) -> str:
     return f"{RECORDS}/{quote(options['cluster_name'] or '', safe='')}@{quote(options['node_id'], safe='')}.json"
 
 
-def inspect(module: AnsibleModule) -> dict[str, t.Any]:
+def inspect(module: AnsibleModule) -> NetworkFacts:
     """Return the facts about a host's network for the plan. `module` is holdfast_node."""
     addresses = Addresses.of(module.params)
-    # One from an interrupted run would look like another program on the server's port.
+    # A listener from an interrupted run would look like another program on the server's port.
     ports.stop_listener(addresses.listen)
     active = [name for name, kind in FIREWALLS.items() if kind(module).active]
     return {
@@ -92,51 +108,67 @@ def reconcile(module: AnsibleModule) -> dict[str, t.Any]:
 
     Raise RaftError or OSError.
     """
-    options, path = module.params, record_path(module.params)
+    options = module.params
+    path = record_path(module.params)
     state = options["state"]
     result: dict[str, t.Any] = {"added": [], "removed": [], "stale": False}
     if state != "present" and not os.path.exists(path):
         return result
     with _lock():
         record = Record.read(path)
-        others = [Record.read(other) for other in glob.glob(f"{glob.escape(RECORDS)}/*.json") if other != path]
-        # The server may use its old ports until the rules are pruned with the new ones.
-        own_ports = [options["ports"]] if options["ports"] else record.ports
-        record.ports = own_ports + [pair for pair in record.ports if state == "present" and pair not in own_ports]
-        current = _members(module, record.members)
-        # Until the rules are pruned, a member may still use its old address.
-        old = record.members if state == "present" else {}
-        record.members = {name: sorted({*old.get(name, ()), *current.get(name, ())}) for name in {*old, *current}}
-        for name, kind in FIREWALLS.items():
-            firewall, ours = kind(module), set(record.rules.get(name, ()))
-            if not (firewall.installed if state == "absent" else firewall.active):
+        other_paths = [other for other in glob.glob(f"{glob.escape(RECORDS)}/*.json") if other != path]
+        other_records = [Record.read(other) for other in other_paths]
+        port_pairs = [options["ports"]] if options["ports"] else record.ports
+        members = _members(module, record.members)
+        # Until the rules are pruned, the server may still use its old ports, and a member its old address.
+        keep_old = state == "present"
+        record.update(port_pairs, members, keep_old)
+        for name, firewall_class in FIREWALLS.items():
+            firewall = firewall_class(module)
+            is_usable = firewall.installed if state == "absent" else firewall.active
+            if not is_usable:
                 continue
-            wanted = {
-                rule
-                for pair in own_ports
-                if state != "absent"
-                for rule in _wanted(firewall, pair, current, options["node_id"])
-            }
-            # Such a rule goes with its last server.
-            shared = {rule for other in others for rule in other.rules.get(name, ())}
-            ours |= wanted & shared
-            stale = set() if state == "present" else ours - wanted
-            adding, removing = wanted - firewall.existing(wanted), firewall.existing(stale - shared)
-            result["stale"] |= bool(ours - wanted - stale)
-            result["added"] += [f"{name}: {rule}" for rule in sorted(adding)]
-            result["removed"] += [f"{name}: {rule}" for rule in sorted(removing)]
+            wanted: set[Rule] = set()
+            if state != "absent":
+                for pair in port_pairs:
+                    wanted |= _wanted(firewall, pair, members, options["node_id"])
+            changes = _plan_changes(firewall, wanted, record, other_records, keep_old)
+            if changes.owned_afterwards - wanted:
+                result["stale"] = True
+            result["added"] += [f"{name}: {rule}" for rule in sorted(changes.add)]
+            result["removed"] += [f"{name}: {rule}" for rule in sorted(changes.remove)]
             if not module.check_mode:
-                record.rules[name] = sorted(ours | adding)
-                record.write(path)
-                firewall.add(adding)
-                firewall.remove(removing)
-                record.rules[name] = sorted((ours | adding) - stale)
-                record.write(path)
+                _apply_changes(firewall, changes, record, path)
         if state == "absent" and not module.check_mode:
             os.unlink(path)
             with contextlib.suppress(OSError):  # Another server has a record.
                 os.rmdir(RECORDS)
     return result
+
+
+def _plan_changes(
+    firewall: Firewall, wanted: set[Rule], record: Record, other_records: list[Record], keep_old: bool
+) -> _RuleChanges:
+    """Compare a firewall with the wanted rules. A rule that several servers own is removed with the last of them."""
+    shared: set[Rule] = set()
+    for other_record in other_records:
+        shared.update(other_record.rules.get(firewall.name, ()))
+    recorded = set(record.rules.get(firewall.name, ()))
+    missing = wanted - firewall.existing(wanted)
+    owned = recorded | missing | (wanted & shared)
+    obsolete = set() if keep_old else recorded - wanted
+    removable = firewall.existing(obsolete - shared)
+    return _RuleChanges(add=missing, remove=removable, owned=owned, owned_afterwards=owned - obsolete)
+
+
+def _apply_changes(firewall: Firewall, changes: _RuleChanges, record: Record, path: str) -> None:
+    """Change the firewall. The record at `path` lists every rule that an interruption could leave behind."""
+    record.rules[firewall.name] = sorted(changes.owned)
+    record.write(path)
+    firewall.add(changes.add)
+    firewall.remove(changes.remove)
+    record.rules[firewall.name] = sorted(changes.owned_afterwards)
+    record.write(path)
 
 
 def _members(module: AnsibleModule, recorded: dict[str, list[str]]) -> dict[str, list[str]]:
@@ -145,7 +177,7 @@ def _members(module: AnsibleModule, recorded: dict[str, list[str]]) -> dict[str,
     A member whose name cannot be resolved keeps its recorded ones.
     """
     keep = module.params["keep"]
-    found = {name: addresses for name, addresses in recorded.items() if not keep or name in keep}
+    members = {name: addresses for name, addresses in recorded.items() if not keep or name in keep}
     for name, hosts in module.params["members"].items():
         addresses: set[str] = set()
         for host in hosts:
@@ -156,15 +188,17 @@ def _members(module: AnsibleModule, recorded: dict[str, list[str]]) -> dict[str,
                     "they are"
                 )
             addresses.update(resolved or recorded.get(name, ()))
-        found[name] = sorted(address for address in addresses if not routes.is_loopback(address))
-    return found
+        members[name] = sorted(address for address in addresses if not routes.is_loopback(address))
+    return members
 
 
 def _wanted(firewall: Firewall, own_ports: list[int], members: dict[str, list[str]], node_id: str) -> set[Rule]:
     api_port, cluster_port = own_ports
     peers = {address for name, addresses in members.items() if name != node_id for address in addresses}
-    api = firewall.for_everyone(api_port, {*peers, *members.get(node_id, ())})
-    return api.union(*(firewall.for_source(cluster_port, address) for address in peers))
+    rules = firewall.for_everyone(api_port, {*peers, *members.get(node_id, ())})
+    for address in peers:
+        rules |= firewall.for_source(cluster_port, address)
+    return rules
 
 
 @contextlib.contextmanager

@@ -32,7 +32,9 @@ class Ufw(Firewall):
         return _is_on(SETTINGS, "ENABLED")
 
     def for_source(self, port: int, source: str) -> set[Rule]:
-        return {Rule(port, source)} if ":" not in source or _is_on(DEFAULTS, "IPV6") else set()
+        if ":" in source and not _is_on(DEFAULTS, "IPV6"):
+            return set()
+        return {Rule(port, source)}
 
     def for_everyone(self, port: int, addresses: t.Iterable[str]) -> set[Rule]:
         return {Rule(port)}
@@ -63,7 +65,9 @@ class Ufw(Firewall):
 
 
 def _match(rule: Rule) -> str:
-    return f"from {rule.source} to any port {rule.port} proto tcp" if rule.source else f"{rule.port}/tcp"
+    if rule.source:
+        return f"from {rule.source} to any port {rule.port} proto tcp"
+    return f"{rule.port}/tcp"
 
 
 def _is_on(path: str, setting: str) -> bool:
