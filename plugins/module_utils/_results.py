@@ -150,6 +150,7 @@ class Inspection(TaskResult, total=False):
     planned: list[str]
     done: list[str]
     network: NetworkFacts
+    diff: list[dict[str, str]]
 
 
 class HostInfo(TaskResult, total=False):

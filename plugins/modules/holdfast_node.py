@@ -532,6 +532,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfa
 from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
+from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection, NetworkFacts
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}
@@ -539,10 +540,11 @@ TABLE = {"type": "dict", "default": {}}
 
 
 def text(default: str, *choices: str, kind: str = "str") -> dict[str, t.Any]:
-    """Return the Ansible argument spec of a module option with this default and, optionally, a list of allowed
-    values.
-    """
-    return {"type": kind, "default": default, **({"choices": list(choices)} if choices else {})}
+    """Return the argument spec of an option with this default and, optionally, a list of allowed values."""
+    spec: dict[str, t.Any] = {"type": kind, "default": default}
+    if choices:
+        spec["choices"] = list(choices)
+    return spec
 
 
 JOIN = {
@@ -550,10 +552,9 @@ JOIN = {
     **dict.fromkeys(("leader_ca_cert", "leader_client_cert"), TEXT),
     "auto_join_port": {"type": "int"},
     "leader_client_key": {"type": "str", "no_log": True},
-    **{
-        f"{name}_file": {"type": "path", "no_log": False}
-        for name in ("leader_ca_cert", "leader_client_cert", "leader_client_key")
-    },
+    "leader_ca_cert_file": {"type": "path", "no_log": False},
+    "leader_client_cert_file": {"type": "path", "no_log": False},
+    "leader_client_key_file": {"type": "path", "no_log": False},
 }
 SPEC = {
     "state": text("present", "present", "configured", "planned", "restarted", "renewed", "previous", "absent"),
@@ -604,34 +605,43 @@ SPEC = {
 }
 
 
-def run(module: AnsibleModule) -> dict[str, t.Any]:
+def run(module: AnsibleModule) -> Inspection:
     """Bring the node to the requested state and return the module's result. Raises RaftError."""
     state = module.params["state"]
     if state == "configured" and not (module.params["node_id"] and module.params["api_addr"]):
         raise RaftError("state=configured needs the options node_id and api_addr")
     os.umask(0o022)  # root's umask could make new directories unreadable for the server's account
-    network = rules.inspect(module) if state == "planned" else {}
+    network: NetworkFacts = {}
+    if state == "planned":
+        network = rules.inspect(module)
     node = Node(module, dry=module.check_mode or state == "planned")
     if state == "absent":
-        found = node.absent()
+        inspection = node.absent()
     elif state == "renewed":
-        found = node.renewed()
+        inspection = node.renewed()
     elif state == "previous":
-        found = node.previous()
+        inspection = node.previous()
     else:
         if not module.params["_given"]:
             raise RaftError("this module needs its action plugin: call it as holdfast.raft.holdfast_node")
-        found = node.present(
+        inspection = node.present(
             switch=module.params["restart"] or state == "restarted",
             always=state == "restarted",
             starts=state != "configured",
         )
-    done = node.changes.done
-    if state == "planned" and module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
-        found["lacks_rclone"] = True
     if state == "planned":
-        return {"changed": False, "planned": done, "done": [], "network": network, **found}
-    return {"changed": bool(done), "done": done, **({"diff": node.changes.diff} if module._diff else {}), **found}
+        inspection["changed"] = False
+        inspection["planned"] = node.changes.done
+        inspection["done"] = []
+        inspection["network"] = network
+        if module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
+            inspection["lacks_rclone"] = True
+        return inspection
+    inspection["changed"] = bool(node.changes.done)
+    inspection["done"] = node.changes.done
+    if module._diff:
+        inspection["diff"] = node.changes.diff
+    return inspection
 
 
 def main() -> None:

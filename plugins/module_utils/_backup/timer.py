@@ -134,11 +134,11 @@ class Timer:
         changes.file(f"{self._settings}/{job.TOKEN}", f"{token}\n", PRIVATE_FILE)
         if installed and self._metrics_link(installed.schedule) != self._metrics_link(schedule):
             changes.no_file(self._metrics_link(installed.schedule))
-        changes.file(f"{self._settings}/{job.SETTINGS}", settings.text(), PRIVATE_FILE, shown=without_environment)
+        changes.file(f"{self._settings}/{job.SETTINGS}", settings.text(), PRIVATE_FILE, for_diff=without_environment)
         link = self._metrics_link(schedule)
         if os.path.isdir(os.path.dirname(link)) and not os.path.islink(link):
             changes.do(f"link {link}", lambda: os.symlink(f"{self.state}/{job.METRICS}", link))
-        edited = [changes.file(path, text, PUBLIC_FILE, shown=str) for path, text in self._units(schedule).items()]
+        edited = [changes.file(path, text, PUBLIC_FILE, for_diff=str) for path, text in self._units(schedule).items()]
         if any(edited) or not self._is_enabled():
             changes.do(f"timer {self.unit}.timer", self._enable)
         return not installed or (installed.schedule.to, installed.schedule.environment) != (

@@ -63,21 +63,20 @@ def access_error(options: Options, paths: InstancePaths, home: str, interpreter:
     - `unit`: whether it runs under the systemd unit from `config.unit`.
     """
     account = Account.of(options)
-    wanted = [
-        *(("python", path) for path in interpreter),
-        ("prefix", home),
-        ("config_dir", paths.config),
-        ("data_dir", paths.data),
-    ]
-    faults = itertools.chain(
+    needed = [("python", path) for path in interpreter]
+    needed += [("prefix", home), ("config_dir", paths.config), ("data_dir", paths.data)]
+    needed += _files(options)
+    read_errors = [_unreadable(name, path, account, unit) for name, path in needed]
+    errors = itertools.chain(
         _directories(options, unit),
         _mounted("prefix", home, os.ST_NOEXEC, "noexec"),
         _mounted("data_dir", paths.data, os.ST_RDONLY, "read-only"),
-        *(_unreadable(name, path, account, unit) for name, path in (*wanted, *_files(options))),
+        *read_errors,
         _unwritable(options, paths, account, unit),
         _plugin_directory(Plugins.of(options, paths.kind), account, unit),
     )
-    return next((f"holdfast_node_{fault}" for fault in faults), "")
+    first_error = next(errors, "")
+    return f"holdfast_node_{first_error}" if first_error else ""
 
 
 def log_error(options: Options, file: str, unit: bool) -> str:
@@ -89,9 +88,10 @@ def log_error(options: Options, file: str, unit: bool) -> str:
         return f"the server's unit does not let it open {file}: use an absolute path, or the word stdout"
     if not os.path.isabs(file) or file.startswith("/dev/"):
         return ""
-    account, directory = Account.of(options), os.path.dirname(file)
-    if fault := next(_unreadable("file_path", directory, account, unit), ""):
-        return fault
+    account = Account.of(options)
+    directory = os.path.dirname(file)
+    if error := next(_unreadable("file_path", directory, account, unit), ""):
+        return error
     if account.uid is None or not os.path.isdir(directory):
         return ""
     gid = pwd.getpwuid(account.uid).pw_gid
@@ -99,7 +99,9 @@ def log_error(options: Options, file: str, unit: bool) -> str:
     with contextlib.suppress(KeyError):  # The run may have to create the group.
         groups.append(grp.getgrnam(options["group"] or account.name).gr_gid)
     reason = Writer(account.uid, gid, groups).error(file)
-    return reason and (
+    if not reason:
+        return ""
+    return (
         f"the server cannot write {file} ({reason}): give the file and its directory to {account.name}, or name "
         "another file"
     )
@@ -109,7 +111,8 @@ def _directories(options: Options, unit: bool) -> t.Iterator[str]:
     for name in ("prefix", "config_dir", "data_dir"):
         path = options[name]
         if os.path.lexists(path) and not os.path.isdir(path):
-            yield f"{name}: {path} is {'a link to nothing' if os.path.islink(path) else 'no directory'}"
+            file_type = "a link to nothing" if os.path.islink(path) else "no directory"
+            yield f"{name}: {path} is {file_type}"
         if unit and re.search(r"[\s%\"'\\]", path):
             yield (
                 f"{name}: {path!r} has a character that is special to systemd (whitespace, %, a quote or a backslash): "
@@ -118,8 +121,8 @@ def _directories(options: Options, unit: bool) -> t.Iterator[str]:
 
 
 def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
-    there = next(filter(os.path.isdir, [path, *reversed(_above(path))]), "/")
-    if os.statvfs(there).f_flag & flag:
+    existing = [directory for directory in ("/", *_above(path), path) if os.path.isdir(directory)]
+    if os.statvfs(existing[-1]).f_flag & flag:
         yield (
             f"{name}: {path} is on a file system that is mounted {word}: change the mount options, or choose another "
             "path"
@@ -127,38 +130,40 @@ def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
 
 
 def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterator[str]:
-    for place in _link_chain(path):
-        seen = path if place == path else f"{path}, which leads to {place},"
-        for top in HIDDEN if unit else ():
-            if _below(place, top) or _below(place, os.path.realpath(top)):
+    hidden_directories = HIDDEN if unit else ()
+    for target in _link_chain(path):
+        subject = path if target == path else f"{path}, which leads to {target},"
+        for top in hidden_directories:
+            if _below(target, top) or _below(target, os.path.realpath(top)):
                 yield (
-                    f"{name}: {seen} is hidden from the server by its unit, like everything under {top}: choose "
+                    f"{name}: {subject} is hidden from the server by its unit, like everything under {top}: choose "
                     "another path"
                 )
-        closed = [above for above in _above(place) if _lacks_permission(above, account, 0o011)]
-        closed += [place] if os.path.isfile(place) and _lacks_permission(place, account, 0o044) else []
-        if closed:
+        denied = [parent for parent in _above(target) if _lacks_permission(parent, account, 0o011)]
+        if os.path.isfile(target) and _lacks_permission(target, account, 0o044):
+            denied.append(target)
+        if denied:
             yield (
-                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no permission for "
-                f"{closed[0]}: grant it access, or choose another path"
+                f"{name}: {subject} cannot be read by the server, whose account {account.name} has no permission for "
+                f"{denied[0]}: grant it access, or choose another path"
             )
 
 
 def _unwritable(options: Options, paths: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
     """Yield an error for each configured path outside the data directory that the server must write to but cannot."""
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
-    for name, key, way_out in (
+    for name, key, advice in (
         ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {paths.data}"),
         (storage, "path", "leave it out, and name the directory with holdfast_node_data_dir"),
     ):
         path = os.path.realpath(os.path.join("/", str(options[name].get(key) or paths.data)))
-        open_to_it = any(_below(path, place) for place in (os.path.realpath(paths.data), *WRITABLE))
-        if not open_to_it and (
-            unit or _lacks_permission(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)
-        ):
-            yield f"{name}: the server may not write to {path}, its {key}: {way_out}"
+        if any(_below(path, writable) for writable in (os.path.realpath(paths.data), *WRITABLE)):
+            continue
+        written_path = path if os.path.exists(path) else os.path.dirname(path)
+        if unit or _lacks_permission(written_path, account, 0o022):
+            yield f"{name}: the server may not write to {path}, its {key}: {advice}"
     for directory in audit_directories(options):
-        # only the supervisor can write there
+        # Only the supervisor can write to its log directory.
         supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])
         if supervised or (os.path.isdir(directory) and _lacks_permission(directory, account, 0o022)):
             yield f"audit: the server may not write to {directory}: name a file in a directory of its own"
@@ -194,17 +199,18 @@ def _files(options: Options) -> t.Iterator[tuple[str, str]]:
     for stanza in options["retry_join"] or []:
         yield from (("retry_join", stanza[name]) for name in STANZA if stanza.get(name))
     if options["storage"] == "postgresql":
-        given = {**environment_of(options["postgresql_url"] or ""), **variables(options)}
-        if given.get("PGSSLMODE", "").startswith("verify") and given.get("PGSSLROOTCERT", "").startswith("/"):
-            yield "postgresql_url", given["PGSSLROOTCERT"]
+        environment = {**environment_of(options["postgresql_url"] or ""), **variables(options)}
+        ca_file = environment.get("PGSSLROOTCERT", "")
+        if environment.get("PGSSLMODE", "").startswith("verify") and ca_file.startswith("/"):
+            yield "postgresql_url", ca_file
 
 
 def _link_chain(path: str) -> list[str]:
     """Return `path` and every path that its symbolic links lead through."""
-    found = [os.path.normpath(os.path.join("/", path))]
-    while os.path.islink(found[-1]) and len(found) < 40:
-        found.append(os.path.normpath(os.path.join(os.path.dirname(found[-1]), os.readlink(found[-1]))))
-    return list(dict.fromkeys([*found, os.path.realpath(found[-1])]))
+    chain = [os.path.normpath(os.path.join("/", path))]
+    while os.path.islink(chain[-1]) and len(chain) < 40:
+        chain.append(os.path.normpath(os.path.join(os.path.dirname(chain[-1]), os.readlink(chain[-1]))))
+    return list(dict.fromkeys([*chain, os.path.realpath(chain[-1])]))
 
 
 def _below(path: str, top: str) -> bool:
@@ -212,7 +218,7 @@ def _below(path: str, top: str) -> bool:
 
 
 def _above(path: str) -> list[str]:
-    return [str(place) for place in reversed(pathlib.PurePath(path).parents)]
+    return [str(parent) for parent in reversed(pathlib.PurePath(path).parents)]
 
 
 def _lacks_permission(path: str, account: Account, bits: int) -> bool:

@@ -31,7 +31,11 @@ def declared(configuration: str) -> dict[str, dict[str, t.Any]]:
         items = hcl.read(configuration)
     except RaftError:
         return {}
-    return dict(block for item in items if item.name == "audit" for block in _blocks(item.labels, item.body))
+    devices: dict[str, dict[str, t.Any]] = {}
+    for item in items:
+        if item.name == "audit":
+            devices.update(_blocks(item.labels, item.body))
+    return devices
 
 
 def _blocks(labels: tuple[str, ...], body: t.Sequence[hcl.Item]) -> t.Iterator[tuple[str, dict[str, t.Any]]]:
@@ -40,8 +44,13 @@ def _blocks(labels: tuple[str, ...], body: t.Sequence[hcl.Item]) -> t.Iterator[t
         for item in body:
             yield from _blocks((*labels, item.name, *item.labels), item.body)
         return
-    kind, path = (hcl.value_of(body, name) or label for name, label in zip(("type", "path"), (*labels, "", "")))
-    options = {inner.name: "".join(inner.values) for item in body if item.name == "options" for inner in item.body}
+    padded_labels = (*labels, "", "")
+    kind = hcl.value_of(body, "type") or padded_labels[0]
+    path = hcl.value_of(body, "path") or padded_labels[1]
+    options = {}
+    for item in body:
+        if item.name == "options":
+            options.update({option.name: "".join(option.values) for option in item.body})
     device = Device(kind, path.strip("/"), hcl.value_of(body, "description"), options)
     yield f"{device.path}/", {**device.request(), "local": hcl.is_true(body, "local")}
 
@@ -61,9 +70,9 @@ def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -
     `config.unit`.
     """
     devices = config.declared_devices(options)
-    prefixing = str(options["settings"].get(PREFIXING)).lower() in ("true", "1") or hcl.is_true(
-        hcl.parse(options["hcl"]), PREFIXING
-    )
+    prefixing = str(options["settings"].get(PREFIXING)).lower() in ("true", "1")
+    if not prefixing:
+        prefixing = hcl.is_true(hcl.parse(options["hcl"]), PREFIXING)
     for device in devices:
         if "prefix" in device.options and not prefixing:
             return (
@@ -73,9 +82,11 @@ def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -
             return f"the paths of the audit devices {device.path}/ and {other} overlap: give one of them another path"
         if f"{device.path}/" not in paths:
             continue
-        fault = _audit.openbao_error(device) or _output_error(device, config.variables(options))
-        if fault := fault or (device.file and access.log_error(options, device.file, unit)):
-            return fault
+        error = _audit.openbao_error(device) or _output_error(device, config.variables(options))
+        if not error and device.file:
+            error = access.log_error(options, device.file, unit)
+        if error:
+            return error
     return ""
 
 
@@ -85,57 +96,51 @@ def arrival_errors(devices: _audit.Table, pid: int, unit: str) -> list[str]:
     Each device has the `entry` of holdfast_audit that prepares the host for it, or "". `unit` is the server's systemd
     unit, or "".
     """
+    if not devices:
+        return []
     writer = Writer.of_process(pid)
     if writer is None:
-        return (
-            ["The server on this host is not running, so its audit logs cannot be tried. Start it"] if devices else []
-        )
-    found = []
-    for path, known in devices.items():
-        device = Device.listed(path, known)
+        return ["The server on this host is not running, so its audit logs cannot be tried. Start it"]
+    errors = []
+    for path, listing in devices.items():
+        device = Device.listed(path, listing)
         if not device.file:
-            fault = _output_error(device, {})
-            found += [f"On this host, {fault}"] if fault else []
-        elif not device.file.startswith("/dev/") and (reason := writer.error(device.file)):
+            if error := _output_error(device, {}):
+                errors.append(f"On this host, {error}")
+            continue
+        if device.file.startswith("/dev/"):
+            continue
+        if reason := writer.error(device.file):
             directory = os.path.dirname(device.file) or "its working directory"
-            way = f"Create {directory}, and give it and the file to the server's account (user ID {writer.uid})"
+            advice = f"Create {directory}, and give it and the file to the server's account (user ID {writer.uid})"
             if unit:
-                way += (
+                advice += (
                     f". Then add ReadWritePaths={directory} to a drop-in of the unit {unit}, and restart and unseal "
                     "the server"
                 )
-            if known["entry"] and device.directory:
-                way += (
+            if listing["entry"] and device.directory:
+                advice += (
                     ". Or let build prepare a new directory, with this entry in the new cluster's holdfast_audit: "
-                    f"{known['entry']}"
+                    f"{listing['entry']}"
                 )
-            found.append(
+            errors.append(
                 f"The old cluster's audit device {path} logs to {device.file}, which this server cannot write "
-                f"({reason}). {way}"
+                f"({reason}). {advice}"
             )
-    return found
+    return errors
 
 
 def _output_error(device: Device, environment: t.Mapping[str, str]) -> str:
     """Return why this host cannot deliver the test entry of a new device, or ""."""
-    name, options = f"the audit device {device.path}/", device.options
+    name = f"the audit device {device.path}/"
+    options = device.options
     if device.type == "syslog" and not any(map(os.path.exists, SYSLOG)):
         return f"{name} needs a syslog service, and this host has no {SYSLOG[0]}: start one, or use a file"
     if device.file and not options.get("mode", "0600").strip("0") and not os.path.exists(device.file):
         return (
             f"{name} has the mode 0000, with which OpenBao does not create {device.file}: create it, or remove the mode"
         )
-    kind, target = options.get("socket_type", "tcp"), ""
-    if device.type == "socket" and kind.startswith("tcp"):
-        target = f"tcp://{options['address']}"
-    elif device.type == "socket" and kind == "unix":
-        target = options["address"]
-    elif (
-        device.type == "http"
-        and options["uri"].startswith("http")
-        and not any("_proxy" in key.lower() for key in environment)
-    ):
-        target = options["uri"]
+    target = _receiver_of(device, environment)
     if target and options.get("skip_test") != "true" and not _accepts_connections(target):
         return (
             f"the receiver of {name} accepts no connection from this host: start it, or correct its "
@@ -144,14 +149,27 @@ def _output_error(device: Device, environment: t.Mapping[str, str]) -> str:
     return ""
 
 
+def _receiver_of(device: Device, environment: t.Mapping[str, str]) -> str:
+    """Return the URL or Unix socket that a device connects to directly, or "" if there is none to test."""
+    options = device.options
+    socket_type = options.get("socket_type", "tcp")
+    if device.type == "socket" and socket_type.startswith("tcp"):
+        return f"tcp://{options['address']}"
+    if device.type == "socket" and socket_type == "unix":
+        return options["address"]
+    has_proxy = any("_proxy" in name.lower() for name in environment)
+    if device.type == "http" and options["uri"].startswith("http") and not has_proxy:
+        return options["uri"]
+    return ""
+
+
 def _accepts_connections(target: str) -> bool:
     """Return whether a connection can be opened to `target`, which is a URL or the path of a Unix socket."""
     try:
         if "://" in target:
             url = urllib.parse.urlsplit(target)
-            socket.create_connection(
-                (url.hostname, url.port or (443 if url.scheme == "https" else 80)), CONNECT_TIMEOUT_S
-            ).close()
+            default_port = 443 if url.scheme == "https" else 80
+            socket.create_connection((url.hostname, url.port or default_port), CONNECT_TIMEOUT_S).close()
         else:
             with socket.socket(socket.AF_UNIX) as stream:
                 stream.settimeout(CONNECT_TIMEOUT_S)

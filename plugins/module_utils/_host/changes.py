@@ -45,20 +45,20 @@ class Changes:
         self.diff: list[dict[str, str]] = []
 
     def do(self, text: str, action: t.Callable[[], t.Any]) -> None:
-        """Add the description `text` to the list of changes and, except in a dry run, make the change by calling
-        `action`.
+        """Add `text` to the list of changes and, except in a dry run, make the change by calling `action`.
 
         Changes that `action` makes through this object are not listed separately.
         """
         self.done.append(text)
         if not self.dry:
-            noted = len(self.done)
-            is_nested, self._is_busy = self._is_busy, True
+            count = len(self.done)
+            is_nested = self._is_busy
+            self._is_busy = True
             try:
                 action()
             finally:
                 self._is_busy = is_nested
-            del self.done[noted:]
+            del self.done[count:]
             if not is_nested:  # The outer change may still undo this one.
                 _progress.record(text)
 
@@ -68,25 +68,25 @@ class Changes:
         Otherwise do nothing.
         """
         if self.dry:
-            noted = len(self.done)
+            count = len(self.done)
             action()
-            del self.done[noted:]
+            del self.done[count:]
 
     def directory(self, path: str, owner: Owner) -> None:
         if not _fits(path, owner) or not os.path.isdir(path):
             self.do(f"directory {path}", lambda: _make(path, owner))
 
-    def file(self, path: str, content: str, owner: Owner, shown: t.Callable[[str], str] | None = None) -> bool:
+    def file(self, path: str, content: str, owner: Owner, for_diff: t.Callable[[str], str] | None = None) -> bool:
         """Write `path` atomically, and return whether its content changed.
 
-        `shown` removes the secrets from the content for the diff. Without it, there is no diff.
+        `for_diff` removes the secrets from the content for the diff. Without it, there is no diff.
         """
         before = text_of(path)
         if before == content and _fits(path, owner):
             return False
-        if shown and shown(before) != shown(content):
+        if for_diff and for_diff(before) != for_diff(content):
             self.diff.append(
-                {"before_header": path, "after_header": path, "before": shown(before), "after": shown(content)}
+                {"before_header": path, "after_header": path, "before": for_diff(before), "after": for_diff(content)}
             )
         self.do(f"file {path}", lambda: self._write(path, content, owner))
         return before != content
@@ -117,7 +117,10 @@ class Changes:
     def _add_account(self, user: str, group: str, home: str) -> None:
         if shutil.which("useradd"):
             command = ["useradd", "--system", "--no-create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin"]
-            command += ["--user-group"] if group == user and not _has_group(group) else ["--gid", group]
+            if group == user and not _has_group(group):
+                command.append("--user-group")
+            else:
+                command += ["--gid", group]
         else:  # BusyBox
             if not _has_group(group):
                 self._run(["addgroup", "-S", group])
@@ -130,10 +133,10 @@ class Changes:
         An account with a different home directory may be someone else's, and is kept.
         """
         if any((entry.pw_name, entry.pw_dir) == (user, home) for entry in pwd.getpwall()):
-            self.do(
-                f"no account {user}",
-                lambda: self._run([next(filter(shutil.which, ("userdel", "deluser")), "userdel"), user]),
-            )
+            program = "userdel"
+            if not shutil.which(program) and shutil.which("deluser"):
+                program = "deluser"
+            self.do(f"no account {user}", lambda: self._run([program, user]))
 
     def _run(self, command: list[str]) -> None:
         status, output, error = self.module.run_command(command)
@@ -154,12 +157,13 @@ def _fits(path: str, owner: Owner) -> bool:
 
 
 def _ids(owner: Owner) -> tuple[int, int] | None:
-    """Return the UID and GID of a file's desired `owner`, or None if it names no user or the account does not exist
-    yet.
-    """
+    """Return the UID and GID of `owner`, or None if it names no user or the account does not exist yet."""
+    if not owner.user:
+        return None
     try:
-        user = pwd.getpwnam(owner.user or "root")
-        return (user.pw_uid, grp.getgrnam(owner.group).gr_gid if owner.group else user.pw_gid) if owner.user else None
+        user = pwd.getpwnam(owner.user)
+        gid = grp.getgrnam(owner.group).gr_gid if owner.group else user.pw_gid
+        return user.pw_uid, gid
     except KeyError:
         return None
 
@@ -176,49 +180,48 @@ def _own(path: str, owner: Owner) -> None:
     os.chmod(path, owner.mode)
 
 
-def keep(place: str, files: t.Iterable[str]) -> None:
-    """Back up `files` to the directory `place` and record which are missing, so that `restore_backup` can restore their
-    state.
-    """
-    shutil.rmtree(place, ignore_errors=True)
-    os.mkdir(place, 0o700)
+def keep(backup_dir: str, files: t.Iterable[str]) -> None:
+    """Copy `files` to `backup_dir` and record which are missing, for `restore_backup`."""
+    shutil.rmtree(backup_dir, ignore_errors=True)
+    os.mkdir(backup_dir, 0o700)
     names = {}
     for number, file in enumerate(files):
         names[file] = str(number) if os.path.exists(file) else ""
         if names[file]:
-            _copy(file, os.path.join(place, names[file]))
-    with open(os.path.join(place, LIST), "w", encoding="utf-8") as stream:
+            _copy(file, os.path.join(backup_dir, names[file]))
+    with open(os.path.join(backup_dir, LIST), "w", encoding="utf-8") as stream:
         json.dump(names, stream)
 
 
-def kept_text(place: str, file: str) -> str:
-    """Return the content of the backup copy of `file` in the directory `place`, or "" if there is none."""
-    name = json.loads(text_of(os.path.join(place, LIST)) or "{}").get(file)
-    return text_of(os.path.join(place, name)) if name else ""
+def kept_text(backup_dir: str, file: str) -> str:
+    """Return the content of the backup copy of `file` in the directory `backup_dir`, or "" if there is none."""
+    name = json.loads(text_of(os.path.join(backup_dir, LIST)) or "{}").get(file)
+    return text_of(os.path.join(backup_dir, name)) if name else ""
 
 
-def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
-    """Edit the backup copy of `file` in the directory `place`, replacing its content with `edit(content)`."""
-    name = json.loads(text_of(os.path.join(place, LIST)))[file]
-    before = text_of(os.path.join(place, name)) if name else ""
-    if (after := edit(before)) != before:
-        with open(os.path.join(place, name), "w", encoding="utf-8") as stream:
+def amend(backup_dir: str, file: str, edit: t.Callable[[str], str]) -> None:
+    """Edit the backup copy of `file` in the directory `backup_dir`, replacing its content with `edit(content)`."""
+    name = json.loads(text_of(os.path.join(backup_dir, LIST)))[file]
+    before = text_of(os.path.join(backup_dir, name)) if name else ""
+    after = edit(before)
+    if after != before:
+        with open(os.path.join(backup_dir, name), "w", encoding="utf-8") as stream:
             stream.write(after)
 
 
-def restore_backup(place: str) -> bool:
+def restore_backup(backup_dir: str) -> bool:
     """Restore the files that `keep` backed up, and return whether there was a backup. A second call does nothing."""
     try:
-        with open(os.path.join(place, LIST), encoding="utf-8") as stream:
+        with open(os.path.join(backup_dir, LIST), encoding="utf-8") as stream:
             names = json.load(stream)
     except OSError:
         return False
     for file, name in names.items():
         if name:
-            _copy(os.path.join(place, name), file)
+            _copy(os.path.join(backup_dir, name), file)
         elif os.path.exists(file):
             os.unlink(file)
-    shutil.rmtree(place)
+    shutil.rmtree(backup_dir)
     return True
 
 

@@ -53,13 +53,12 @@ NAMED = {
 
 
 def named(options: Options, kind: Product) -> dict[str, t.Any]:
-    """Return the holdfast_node options with "holdfast" in default directories and account names replaced by the product
-    `kind`.
+    """Return the options with the default directories and account named after the product `kind`.
 
     For OpenBao, for example, /etc/holdfast becomes /etc/openbao.
     """
-    own = {name: value.replace("holdfast", kind.word) for name, value in NAMED.items() if options[name] == value}
-    return {**options, **own}
+    renamed = {name: value.replace("holdfast", kind.word) for name, value in NAMED.items() if options[name] == value}
+    return {**options, **renamed}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -76,10 +75,12 @@ class InstancePaths:
     @classmethod
     def of(cls, options: Options, kind: Product = HOLDFAST) -> InstancePaths:
         name = options["instance"]
-        config, data, run, log = (
-            f"{options[directory].rstrip('/')}/{name}" for directory in ("config_dir", "data_dir", "run_dir", "log_dir")
-        )
-        return cls(config, data, run, log, kind.word if name == "default" else f"{kind.word}-{name}", kind)
+
+        def below(option: str) -> str:
+            return f"{options[option].rstrip('/')}/{name}"
+
+        unit = kind.word if name == "default" else f"{kind.word}-{name}"
+        return cls(below("config_dir"), below("data_dir"), below("run_dir"), below("log_dir"), unit, kind)
 
     @property
     def configuration(self) -> str:
@@ -135,8 +136,11 @@ class Addresses(t.NamedTuple):
         By default, the cluster port is the API port plus one, and listeners use all addresses.
         """
         api = url(options["api_addr"])
-        above = endpoint(api)[1] + 1
-        cluster = url(options["cluster_addr"], above) if options["cluster_addr"] else url(api, above, keep=False)
+        cluster_port = endpoint(api)[1] + 1
+        if options["cluster_addr"]:
+            cluster = url(options["cluster_addr"], cluster_port)
+        else:
+            cluster = url(api, cluster_port, keep=False)
         return cls(
             api,
             cluster,
@@ -147,17 +151,17 @@ class Addresses(t.NamedTuple):
 
 def joins(options: Options, paths: InstancePaths) -> list[dict[str, t.Any]]:
     """Return the retry_join stanzas without empty keys. A stanza that has no CA gets the listener's CA."""
-    result = []
+    stanzas = []
     for stanza in options["retry_join"] or []:
-        kept = {
-            key: int(value) if key == "auto_join_port" else str(value)
-            for key, value in stanza.items()
-            if value not in (None, "")
-        }
-        if options["_given"]["ca"] and not kept.get("leader_ca_cert") and not kept.get("leader_ca_cert_file"):
-            kept["leader_ca_cert_file"] = paths.ca
-        result.append(kept)
-    return result
+        settings: dict[str, t.Any] = {}
+        for key, value in stanza.items():
+            if value not in (None, ""):
+                settings[key] = int(value) if key == "auto_join_port" else str(value)
+        has_ca = settings.get("leader_ca_cert") or settings.get("leader_ca_cert_file")
+        if options["_given"]["ca"] and not has_ca:
+            settings["leader_ca_cert_file"] = paths.ca
+        stanzas.append(settings)
+    return stanzas
 
 
 def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
@@ -166,19 +170,19 @@ def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, 
     The rest is hashed to detect whether a restart is needed. `seal`, `audit` and `hcl` are removed too, because they
     are hashed separately as secrets.
     """
-    kept = {
-        table: {name: value for name, value in options[table].items() if name not in kind.reloaded}
-        for table in ("settings", "listener_settings")
-    }
-    return {**options, "log_level": None, "seal": "", "audit": "", "hcl": "", **kept}
+    remaining = {**options, "log_level": None, "seal": "", "audit": "", "hcl": ""}
+    for table in ("settings", "listener_settings"):
+        remaining[table] = {name: value for name, value in options[table].items() if name not in kind.reloaded}
+    return remaining
 
 
 def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
     """Render a server's HCL configuration."""
     addresses = Addresses.of(options)
+    # The settings may have their own address, such as that of a load balancer.
+    api_addr = None if options["settings"].get("api_addr") else addresses.api
     head = {
-        # It may be that of a load balancer.
-        "api_addr": None if options["settings"].get("api_addr") else addresses.api,
+        "api_addr": api_addr,
         "cluster_addr": addresses.cluster,
         "cluster_name": options["cluster_name"],
         "log_level": options["log_level"],
@@ -193,8 +197,9 @@ def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.
         }
     listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **tls}
     assigned, blocks = _split(options["settings"])
-    plain = {item.name for item in hcl.parse(options["hcl"])}
-    settings = {**{name: value for name, value in paths.kind.settings.items() if name not in plain}, **assigned}
+    set_in_hcl = {item.name for item in hcl.parse(options["hcl"])}
+    settings = {name: value for name, value in paths.kind.settings.items() if name not in set_in_hcl}
+    settings.update(assigned)
     lines = [MANAGED, *_keys(head), *_keys(settings, ordered=True), "", *_storage(options, paths, stanzas), ""]
     lines += [
         'listener "tcp" {',
@@ -207,15 +212,15 @@ def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.
 
 def _split(settings: Options) -> tuple[dict[str, t.Any], list[str]]:
     """Return the settings that are written as assignments, and the lines of those that are blocks with labels."""
-    assigned, lines = {}, []
+    assigned = {}
+    lines = []
     for name in sorted(settings):
         value = settings[name]
         # The servers read a single block with the key `type` as an assignment too. Rewriting it would cause a restart.
-        blocks = (
-            _labelled(value, LABELS[name])
-            if name in LABELS and not (isinstance(value, dict) and "type" in value)
-            else None
-        )
+        is_single_block = isinstance(value, dict) and "type" in value
+        blocks = None
+        if name in LABELS and not is_single_block:
+            blocks = _labelled(value, LABELS[name])
         if blocks is None:
             assigned[name] = value
         for labels, body in blocks or ():
@@ -231,29 +236,27 @@ def _labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...
     parts: list[tuple[tuple[str, ...], t.Any]]
     if isinstance(value, list):
         parts = [((), element) for element in value]
-    elif not names:
-        return [((), value or {})] if value is None or isinstance(value, dict) else None
+    elif value is None and not names:
+        return [((), {})]
     elif not isinstance(value, dict):
         return None
-    elif all(isinstance(value.get(name), str) for name in names):
-        return [
-            (tuple(value[name] for name in names), {key: inner for key, inner in value.items() if key not in names})
-        ]
+    elif all(isinstance(value.get(name), str) for name in names):  # This includes a block that needs no more labels.
+        labels = tuple(value[name] for name in names)
+        body = {key: inner for key, inner in value.items() if key not in names}
+        return [(labels, body)]
     else:
         parts = [((str(key),), value[key]) for key in sorted(value)]
-    found = []
+    labelled_blocks = []
     for outer, part in parts:
         blocks = _labelled(part, names[len(outer) :])
         if blocks is None:
             return None
-        found += [((*outer, *labels), body) for labels, body in blocks]
-    return found
+        labelled_blocks += [((*outer, *labels), body) for labels, body in blocks]
+    return labelled_blocks
 
 
 def added_items(options: Options) -> tuple[hcl.Item, ...]:
-    """Return the blocks with labels and the plugin settings in the option `settings`, followed by everything in the
-    option `hcl`.
-    """
+    """Return the labelled blocks and plugin settings of the option `settings`, then all items of the option `hcl`."""
     assigned, blocks = _split(options["settings"])
     plugins = _keys({name: assigned.get(name) for name in ("plugin_directory", "plugin_auto_download")})
     try:
@@ -267,9 +270,7 @@ def added_items(options: Options) -> tuple[hcl.Item, ...]:
 
 
 class Plugins(t.NamedTuple):
-    """The plugin directory of OpenBao or Vault ("" if there is none), and whether the server downloads plugins into
-    it.
-    """
+    """The plugin directory of OpenBao or Vault, or "", and whether the server downloads plugins into it."""
 
     directory: str = ""
     downloads: bool = False
@@ -278,11 +279,9 @@ class Plugins(t.NamedTuple):
     def of(cls, options: Options, kind: Product) -> Plugins:
         items = added_items(options)
         directory = hcl.value_of(items, "plugin_directory")
-        return (
-            cls(directory, hcl.is_true(items, "plugin_auto_download"))
-            if kind != HOLDFAST and directory.startswith("/")
-            else cls()
-        )
+        if kind != HOLDFAST and directory.startswith("/"):
+            return cls(directory, hcl.is_true(items, "plugin_auto_download"))
+        return cls()
 
 
 def protected(options: Options, kind: Product) -> str:
@@ -293,9 +292,10 @@ def protected(options: Options, kind: Product) -> str:
     lines = []
     for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
         lines += ["", f"seal {_string(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
-    for device in declared_devices(options) if kind.declares_audit else []:
-        given = {"description": device.description or None, "options": device.options}
-        lines += ["", f"audit {_string(device.type)} {_string(device.path)} {{", *_keys(given, "  "), "}"]
+    if kind.declares_audit:
+        for device in declared_devices(options):
+            body = {"description": device.description or None, "options": device.options}
+            lines += ["", f"audit {_string(device.type)} {_string(device.path)} {{", *_keys(body, "  "), "}"]
     if plain := hcl.normalized(options.get("hcl")):
         lines += ["", PLAIN_HCL, plain]
     return "".join(f"{line}\n" for line in lines)
@@ -331,7 +331,7 @@ def without_joins(text: str) -> str:
 
 def _storage(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:
     raft = {"path": paths.data, "node_id": options["node_id"]}
-    own = _keys(options["storage_settings"], "  ", ordered=True)
+    storage_settings = _keys(options["storage_settings"], "  ", ordered=True)
     if options["storage"] != "raft":
         ha_storage = [
             'ha_storage "raft" {',
@@ -342,12 +342,12 @@ def _storage(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mappi
         return [
             f'storage "{options["storage"]}" {{',
             *_keys({"table": options["postgresql_table"]}, "  "),
-            *own,
+            *storage_settings,
             "}",
             "",
             *ha_storage,
         ]
-    lines = ['storage "raft" {', *_keys(raft, "  "), *own]
+    lines = ['storage "raft" {', *_keys(raft, "  "), *storage_settings]
     for stanza in stanzas:
         lines += ["", "  retry_join {", *_keys(stanza, "    ", ordered=True), "  }"]
     if stanzas and options["non_voter"] and "retry_join_as_non_voter" not in options["storage_settings"]:
@@ -373,42 +373,47 @@ def _string(text: str) -> str:
 
     Its escapes are JSON's, except that it has no surrogate pairs and reads none inside `${…}`.
     """
-    escaped = "".join(
-        f"\\U{ord(character):08x}" if ord(character) > 0xFFFF else json.dumps(character)[1:-1] for character in text
-    )
+    escaped = ""
+    for character in text:
+        if ord(character) > 0xFFFF:
+            escaped += f"\\U{ord(character):08x}"
+        else:
+            escaped += json.dumps(character)[1:-1]
     return '"' + re.sub(r"\$(?=\{(?![^{}\\]*\}))", r"\\u0024", escaped) + '"'
 
 
 def _description(text: str) -> str:
-    """Escape a string for the Description line of a unit, where a line break or a final backslash would change the next
-    line.
-    """
+    """Escape a unit's Description, in which a line break or a final backslash would change the next line."""
     return re.sub(r"[\x00-\x1f]|\\(?=\s*\Z)", "?", text).replace("%", "%%")
 
 
 def variables(options: Options) -> dict[str, str]:
     """Return the environment of the server process, which carries the secrets that must not be in the configuration."""
-    given = {str(name): str(value) for name, value in json.loads(options["service_environment"] or "{}").items()}
+    configured = json.loads(options["service_environment"] or "{}")
+    environment = {str(name): str(value) for name, value in configured.items()}
     if options["storage"] == "postgresql" and options["postgresql_url"]:
-        given["BAO_PG_CONNECTION_URL"] = options["postgresql_url"]
-    return given
+        environment["BAO_PG_CONNECTION_URL"] = options["postgresql_url"]
+    return environment
 
 
-def environment_file(given: t.Mapping[str, str]) -> str:
+def environment_file(environment: t.Mapping[str, str]) -> str:
     """Render variables for systemd's EnvironmentFile and for supervise.py, with every value in double quotes."""
-    return "".join('{}="{}"\n'.format(name, re.sub(r'(["\\`$])', r"\\\1", given[name])) for name in sorted(given))
+    lines = []
+    for name, value in sorted(environment.items()):
+        escaped = re.sub(r'(["\\`$])', r"\\\1", value)
+        lines.append(f'{name}="{escaped}"\n')
+    return "".join(lines)
 
 
-def environment_digest(given: t.Mapping[str, str], salt: str) -> str:
-    """Return a hash that detects changes to the server's environment variables `given`, or "" if there are none.
+def environment_digest(environment: t.Mapping[str, str], salt: str) -> str:
+    """Return a hash that detects changes to the server's environment variables, or "" if there are none.
 
     It becomes part of a hash that every user on the host can read, so scrypt is used to slow down password guessing.
     """
-    if not given:
+    if not environment:
         return ""
-    return hashlib.scrypt(
-        json.dumps(given, sort_keys=True).encode(), salt=salt.encode(), n=2**14, r=8, p=1, dklen=16
-    ).hex()
+    encoded = json.dumps(environment, sort_keys=True).encode()
+    return hashlib.scrypt(encoded, salt=salt.encode(), n=2**14, r=8, p=1, dklen=16).hex()
 
 
 def declared_devices(options: Options) -> list[Device]:
@@ -436,6 +441,13 @@ def unit(
     """
     group = options["group"] if options["create_user"] else account
     plugins = Plugins.of(options, paths.kind)
+    writable = [paths.data, *audit_directories(options)]
+    if plugins.downloads:
+        writable.append(plugins.directory)
+    environment = f"EnvironmentFile={paths.environment}\n" if has_environment else ""
+    swap = "" if paths.kind == HOLDFAST else NO_SWAP  # Only holdfast locks its keys in memory.
+    lists_interfaces = "mdns" in extras or paths.kind != HOLDFAST
+    netlink = " AF_NETLINK" if lists_interfaces else ""
     return UNIT.format(
         managed=MANAGED,
         node_id=_description(options["node_id"]),
@@ -443,14 +455,12 @@ def unit(
         account=account,
         group=group or account,
         digest=digest,
-        environment=f"EnvironmentFile={paths.environment}\n" if has_environment else "",
+        environment=environment,
         command=" ".join(command(paths, home)),
-        writable=" ".join(
-            [paths.data, *audit_directories(options), *([plugins.directory] if plugins.downloads else [])]
-        ),
+        writable=" ".join(writable),
         what=paths.kind.name,
-        swap="" if paths.kind == HOLDFAST else NO_SWAP,  # Only holdfast locks its keys in memory.
-        netlink=" AF_NETLINK" if "mdns" in extras or paths.kind != HOLDFAST else "",  # needed to list interfaces
+        swap=swap,
+        netlink=netlink,
     )
 
 
@@ -472,8 +482,10 @@ def check(paths: InstancePaths, home: str) -> list[str]:
 
 def certificate_digest(pem: str) -> str:
     """Return the hash of the first certificate's base64 text without whitespace, or "" if there is no certificate."""
-    found = re.search(r"-----BEGIN CERTIFICATE-----([^-]+)-----END", pem)
-    return hashlib.sha256(re.sub(r"\s", "", found.group(1)).encode()).hexdigest() if found else ""
+    match = re.search(r"-----BEGIN CERTIFICATE-----([^-]+)-----END", pem)
+    if not match:
+        return ""
+    return hashlib.sha256(re.sub(r"\s", "", match[1]).encode()).hexdigest()
 
 
 UNIT = """{managed}

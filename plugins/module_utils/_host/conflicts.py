@@ -17,7 +17,11 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, overlap
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, Addresses, InstancePaths
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import has_state, text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import (
+    configuration_files_in,
+    has_state,
+    text_of,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import setting
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
@@ -41,48 +45,41 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
     `pid` is the node's own process, or 0 if it is not running. `unit` is the file of the existing systemd unit with its
     name.
     """
-    found = others(paths, unit)
-    if found:
-        theirs = (
-            ""
-            if paths.kind == HOLDFAST
-            else "to work with that server as it is, set holdfast_service to its unit; for a new one "
-        )
-        return f"{found}: {theirs}give the node another holdfast_node_instance, or directories of its own"
-    addresses, configuration = Addresses.of(options), text_of(paths.configuration)
+    if error := ownership_error(paths, unit):
+        advice = "give the node another holdfast_node_instance, or directories of its own"
+        if paths.kind != HOLDFAST:
+            advice = f"to work with that server as it is, set holdfast_service to its unit; for a new one {advice}"
+        return f"{error}: {advice}"
+    addresses = Addresses.of(options)
+    configuration = text_of(paths.configuration)
     # An earlier attempt may have left a unit that systemd keeps restarting.
     idle = unit and not pid and not has_state(paths.data)
-    own = (
-        f". To keep the node's existing unit from taking the port later, run: systemctl disable --now {paths.unit}"
-        if idle
-        else ""
-    )
     for purpose, listen, name in (
         ("API", addresses.listen, "api_addr"),
         ("cluster", addresses.cluster_listen, "cluster_addr"),
     ):
         holder = holder_of(listen, pid, configuration)
-        if holder:
-            more = (
-                ". To manage existing OpenBao and Vault servers, see docs/existing-cluster.md"
-                if holder.split()[0] in SERVERS
-                else ""
-            )
-            return (
-                f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, "
-                f"choose another port with holdfast_node_{name}, or use another host{more}{own}"
-            )
+        if not holder:
+            continue
+        message = (
+            f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, "
+            f"choose another port with holdfast_node_{name}, or use another host"
+        )
+        if holder.split()[0] in SERVERS:
+            message += ". To manage existing OpenBao and Vault servers, see docs/existing-cluster.md"
+        if idle:
+            command = f"systemctl disable --now {paths.unit}"
+            message += f". To keep the node's existing unit from taking the port later, run: {command}"
+        return message
     return ""
 
 
-def others(paths: InstancePaths, unit: str) -> str:
-    """Return an error message if another program or server already uses this server's systemd unit name or directories,
-    or "".
-    """
+def ownership_error(paths: InstancePaths, unit: str) -> str:
+    """Return an error message if another program or server uses this server's unit name or directories, or ""."""
     return _other_unit(text_of(unit), paths) or _other_directory(paths)
 
 
-def is_ours(unit: str) -> bool:
+def is_managed_unit(unit: str) -> bool:
     """Return whether `unit`, the text of a systemd unit, was written by holdfast_node.
 
     An edited unit that still runs holdfast counts.
@@ -92,12 +89,14 @@ def is_ours(unit: str) -> bool:
 
 def _other_unit(text: str, paths: InstancePaths) -> str:
     """Return a message if the unit `text` belongs to another program or another node, or ""."""
-    if text and not is_ours(text):
+    if text and not is_managed_unit(text):
         return f"there is a systemd unit {paths.unit} of another program"
-    found = re.search(r"-config=(\S+)", text)
-    configuration = text_of(found.group(1)) if found and found.group(1) != paths.configuration else ""
+    match = re.search(r"-config=(\S+)", text)
+    if not match or match[1] == paths.configuration:
+        return ""
+    configuration = text_of(match[1])
     if configuration and setting(configuration, "path") != paths.data:
-        return f"the systemd unit {paths.unit} runs another node, that of {found.group(1) if found else ''}"
+        return f"the systemd unit {paths.unit} runs another node, that of {match[1]}"
     return ""
 
 
@@ -106,20 +105,31 @@ def _other_directory(paths: InstancePaths) -> str:
 
     For a server that is not installed yet, the parent directories are checked too.
     """
-    above = not os.path.exists(paths.configuration)
-    for directory in (paths.data, os.path.dirname(paths.data))[: 1 + above]:
-        for name in DATA if above or paths.kind == HOLDFAST else ():
+    if not os.path.exists(paths.configuration):
+        data_dirs = [paths.data, os.path.dirname(paths.data)]
+        config_dirs = [paths.config, os.path.dirname(paths.config)]
+        return _other_data(data_dirs) or _other_configuration(config_dirs)
+    if paths.kind == HOLDFAST:
+        return _other_data([paths.data])
+    return ""
+
+
+def _other_data(directories: t.Iterable[str]) -> str:
+    for directory in directories:
+        for name in DATA:
             if os.path.exists(f"{directory}/{name}"):
                 return f"{directory} has the data of another product ({name})"
-    for directory in (paths.config, os.path.dirname(paths.config)) if above else ():
-        for path in sorted(
-            glob.glob(f"{glob.escape(directory)}/*.hcl") + glob.glob(f"{glob.escape(directory)}/*.json")
-        ):
+    return ""
+
+
+def _other_configuration(directories: t.Iterable[str]) -> str:
+    for directory in directories:
+        for path in configuration_files_in(directory):
             text = text_of(path)
-            if re.search(r"\blistener\b", text) and not (
-                text.startswith(MANAGED) or os.path.basename(path).startswith("holdfast")
-            ):
-                return f"{directory} has the configuration of another server ({os.path.basename(path)})"
+            name = os.path.basename(path)
+            is_managed = text.startswith(MANAGED) or name.startswith("holdfast")
+            if re.search(r"\blistener\b", text) and not is_managed:
+                return f"{directory} has the configuration of another server ({name})"
     return ""
 
 
@@ -128,27 +138,29 @@ def holder_of(listen: str, pid: int, configuration: str) -> str:
 
     The node's own process, identified by `pid` and `configuration`, does not count.
     """
-    wanted, found = resolved(listen), []
+    wanted = resolved(listen)
+    holders = []
     for listener in listeners():
-        if any(overlap(listener.place, place) for place in wanted):
+        if any(overlap(listener.place, address) for address in wanted):
             holder = process_of(listener.inode, pid)
-            own = holder == pid if holder else _looks_like_own(listener, pid, configuration)
-            if not own:
-                found.append(_described(holder, listener.uid))
+            is_own = holder == pid if holder else _looks_like_own(listener, pid, configuration)
+            if not is_own:
+                holders.append(_described(holder, listener.uid))
             elif listener.place in wanted:
                 return ""  # the node already listens there, so other listeners do not matter
-    return found[0] if found else ""
+    return holders[0] if holders else ""
 
 
 def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
-    """Return whether a listening socket whose process is unknown is probably this server's own, judging by its UID and
-    address.
+    """Return whether the UID and address of a socket with an unknown process suggest that it is this server's.
 
     Only root can see which sockets the server has open.
     """
     owner = re.search(r"^Uid:\s+(\d+)", text_of(f"/proc/{pid}/status"), re.MULTILINE)
-    own = [place for name in ("address", "cluster_address") for place in resolved(setting(configuration, name))]
-    return bool(pid and owner) and listener.uid == int(owner.group(1) if owner else -1) and listener.place in own
+    addresses = resolved(setting(configuration, "address")) + resolved(setting(configuration, "cluster_address"))
+    if not pid or not owner:
+        return False
+    return listener.uid == int(owner[1]) and listener.place in addresses
 
 
 def _described(pid: int, uid: int) -> str:
@@ -175,13 +187,13 @@ def process_of(inode: str, first: int) -> int:
 
 def listeners() -> list[Listener]:
     """Return all listening TCP sockets in this process's network namespace."""
-    found = []
+    sockets = []
     for path in ("/proc/net/tcp", "/proc/net/tcp6"):
         for words in map(str.split, text_of(path).splitlines()[1:]):
             if words[3] == LISTENS:
                 address, _colon, port = words[1].partition(":")
-                found.append(Listener((_address(address), int(port, 16)), words[9], int(words[7])))
-    return found
+                sockets.append(Listener((_address(address), int(port, 16)), words[9], int(words[7])))
+    return sockets
 
 
 def _address(text: str) -> str:
@@ -200,9 +212,8 @@ def resolved(address: str) -> list[Endpoint]:
     if not host:
         return [(host, port)]
     try:
-        found = {
-            str(entry[4][0]).partition("%")[0] for entry in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-        }
+        entries = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError):
         return []
-    return [(str(ipaddress.ip_address(place)), port) for place in sorted(found)]
+    ips = {str(entry[4][0]).partition("%")[0] for entry in entries}
+    return [(str(ipaddress.ip_address(ip)), port) for ip in sorted(ips)]

@@ -25,9 +25,7 @@ LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is
 
 @dataclasses.dataclass(frozen=True)
 class Installed:
-    """The complete installations under a prefix, and the one that the link `current` points to ("" if there is no
-    link).
-    """
+    """The complete installations under a prefix, and the one that the link `current` points to, or ""."""
 
     complete: tuple[str, ...]
     current: str
@@ -35,19 +33,18 @@ class Installed:
     @classmethod
     def below(cls, prefix: str) -> Installed:
         marks = glob.glob(os.path.join(glob.escape(prefix), "*", ".complete"))
-        found = [os.path.dirname(mark) for mark in marks if not os.path.islink(os.path.dirname(mark))]
+        homes = [os.path.dirname(mark) for mark in marks]
+        complete = sorted(os.path.basename(home) for home in homes if not os.path.islink(home))
         link = os.path.join(prefix, "current")
-        return cls(
-            tuple(sorted(map(os.path.basename, found))),
-            os.path.basename(os.readlink(link)) if os.path.islink(link) else "",
-        )
+        current = os.path.basename(os.readlink(link)) if os.path.islink(link) else ""
+        return cls(tuple(complete), current)
 
 
-def in_use(place: str) -> bool:
-    """Return whether a process or a systemd unit runs a program under the directory `place`."""
+def in_use(directory: str) -> bool:
+    """Return whether a process or a systemd unit runs a program under `directory`."""
     for path in (*glob.glob("/proc/[0-9]*/cmdline"), *glob.glob(f"{config.SYSTEMD}/*.service")):
         text = text_of(path)
-        if text.startswith(f"{place}/") or f"={place}/" in text:
+        if text.startswith(f"{directory}/") or f"={directory}/" in text:
             return True
     return False
 
@@ -57,25 +54,35 @@ def has_state(data: str) -> bool:
 
     The empty log that OpenBao and Vault create at their first start does not count.
     """
-    journal = os.path.join(data, "raft", "raft.db")  # OpenBao and Vault
-    if os.path.exists(journal):
-        with open(journal, "rb") as stream:
-            return (
-                os.path.getsize(journal) > 0
-                and mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ).find(b"CurrentTerm") >= 0
-            )
-    places = (os.path.join(data, name) for name in ("raft", "identity"))
-    return any(os.path.isdir(path) and bool(set(os.listdir(path)) - {LOST_AND_FOUND}) for path in places)
+    raft_log = os.path.join(data, "raft", "raft.db")  # OpenBao and Vault
+    if os.path.exists(raft_log):
+        with open(raft_log, "rb") as stream:
+            if os.path.getsize(raft_log) == 0:
+                return False
+            content = mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ)
+            return content.find(b"CurrentTerm") >= 0
+    for name in ("raft", "identity"):
+        path = os.path.join(data, name)
+        if os.path.isdir(path) and set(os.listdir(path)) - {LOST_AND_FOUND}:
+            return True
+    return False
+
+
+def configuration_files_in(directory: str) -> list[str]:
+    """Return the HCL and JSON files in a directory, sorted by name."""
+    escaped = glob.escape(directory)
+    return sorted(glob.glob(f"{escaped}/*.hcl") + glob.glob(f"{escaped}/*.json"))
 
 
 def storage(configuration: str) -> str:
-    """Return the storage that a configuration uses: `raft`, a database type followed by its table, or "" if there is
-    none.
-    """
-    found = re.search(r'^storage "(\w+)" \{(?:\s*table\s*=\s*("(?:[^"\\]|\\.)*"))?', configuration, re.MULTILINE)
-    return (
-        "" if not found else found.group(1) if not found.group(2) else f"{found.group(1)} {json.loads(found.group(2))}"
-    )
+    """Return the storage that a configuration uses: `raft`, a database type followed by its table, or ""."""
+    match = re.search(r'^storage "(\w+)" \{(?:\s*table\s*=\s*("(?:[^"\\]|\\.)*"))?', configuration, re.MULTILINE)
+    if not match:
+        return ""
+    storage_type, table = match.groups()
+    if table:
+        return f"{storage_type} {json.loads(table)}"
+    return storage_type
 
 
 def text_of(path: str) -> str:
@@ -117,8 +124,8 @@ def served(listen: str) -> str:
     host, port = endpoint(listen)
     context = unverified_context()
     try:
-        place = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}.get(host, host)
-        with socket.create_connection((place, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
+        address = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}.get(host, host)
+        with socket.create_connection((address, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
             return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
     except (OSError, ValueError):
         return ""

@@ -16,7 +16,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refus
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Product
 
-SELINUX, FIPS, FAPOLICYD = "/sys/fs/selinux/enforce", "/proc/sys/crypto/fips_enabled", "/etc/fapolicyd"
+SELINUX = "/sys/fs/selinux/enforce"
+FIPS = "/proc/sys/crypto/fips_enabled"
+FAPOLICYD = "/etc/fapolicyd"
 RULE = re.compile(r"(?m)^\s*(allow|deny)\w*\s+(?:perm=(\w+)\s+)?all\s+:\s+(.+?)\s*$")
 # The objects of a denying rule that include a server's programs, libraries or Python files.
 UNTRUSTED = re.compile(r"^all$|trust=0|ftype=\S*(%|x-sharedlib|x-executable|python)")
@@ -27,7 +29,8 @@ def check_fapolicyd(module: AnsibleModule, product: Product, prefix: str) -> Non
 
     Call this before one is planned or installed.
     """
-    settings, systemctl = text_of(f"{FAPOLICYD}/fapolicyd.conf"), module.get_bin_path("systemctl")
+    settings = text_of(f"{FAPOLICYD}/fapolicyd.conf")
+    systemctl = module.get_bin_path("systemctl")
     if not settings or not systemctl or re.search(r"(?m)^\s*permissive\s*=\s*1", settings):
         return
     if module.run_command([systemctl, "is-active", "--quiet", "fapolicyd"])[0]:
@@ -48,13 +51,13 @@ def allows(rules: str, permission: str, directory: str) -> bool:
 
     The first match decides.
     """
-    for decision, given, target in RULE.findall(rules):
-        if (given or "open") not in (permission, "any"):
+    for decision, rule_permission, target in RULE.findall(rules):
+        if (rule_permission or "open") not in (permission, "any"):
             continue
-        places = re.fullmatch(r"dir=(\S+)(\s+trust=0)?", target)
-        if places and directory.startswith(tuple(places[1].split(","))):
+        directories = re.fullmatch(r"dir=(\S+)(\s+trust=0)?", target)
+        if directories and directory.startswith(tuple(directories[1].split(","))):
             return bool(decision == "allow")
-        if target == "all" or (decision == "deny" and not places and UNTRUSTED.search(target)):
+        if target == "all" or (decision == "deny" and not directories and UNTRUSTED.search(target)):
             return bool(decision == "allow")
     return True
 
@@ -69,10 +72,8 @@ def restore_labels(module: AnsibleModule, paths: t.Iterable[str]) -> None:
     if program and existing:
         status, output, error = module.run_command([program, "-R", *existing])
         if status:
-            module.warn(
-                f"the SELinux labels were not restored: {' '.join((error or output).split())[-300:]}. Run restorecon "
-                "-R by hand"
-            )
+            reason = " ".join((error or output).split())[-300:]
+            module.warn(f"the SELinux labels were not restored: {reason}. Run restorecon -R by hand")
 
 
 def warnings(product: Product, audit_directories: t.Iterable[str]) -> list[str]:
@@ -80,21 +81,20 @@ def warnings(product: Product, audit_directories: t.Iterable[str]) -> list[str]:
 
     `audit_directories` hold the audit logs that logrotate manages.
     """
-    found = []
+    messages = []
     if text_of(FIPS).strip() == "1":
-        cause = (
-            "brings its own OpenSSL and uses bcrypt"
-            if product == HOLDFAST
-            else "does not use the system's cryptography"
-        )
-        found.append(
+        if product == HOLDFAST:
+            cause = "brings its own OpenSSL and uses bcrypt"
+        else:
+            cause = "does not use the system's cryptography"
+        messages.append(
             f"this host is in FIPS mode, but that does not make the server compliant, because {product.name} {cause}"
         )
     if text_of(SELINUX).strip() == "1":
-        found += [
-            f"SELinux may keep logrotate from rotating the audit log in {directory}. Move it below /var/log, or label "
-            "it var_log_t"
-            for directory in sorted(set(audit_directories))
-            if not f"{directory}/".startswith("/var/log/")
-        ]
-    return found
+        for directory in sorted(set(audit_directories)):
+            if not f"{directory}/".startswith("/var/log/"):
+                messages.append(
+                    f"SELinux may keep logrotate from rotating the audit log in {directory}. Move it below /var/log, "
+                    "or label it var_log_t"
+                )
+    return messages

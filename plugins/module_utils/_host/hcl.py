@@ -55,8 +55,13 @@ class _Parser:
 
     def __init__(self, text: str) -> None:
         self._text = text
-        found = [(str(match.lastgroup), match) for match in _TOKEN.finditer(text) if match.lastgroup != "blank"]
-        tokens = [_Token(match[0] if kind == "sign" else kind, match[kind], match.start()) for kind, match in found]
+        tokens = []
+        for match in _TOKEN.finditer(text):
+            kind = str(match.lastgroup)
+            if kind == "sign":
+                tokens.append(_Token(match[0], match[0], match.start()))
+            elif kind != "blank":
+                tokens.append(_Token(kind, match[kind], match.start()))
         self._left = [_Token("end", "", len(text.rstrip())), *reversed(tokens)]
 
     def _take(self, *kinds: str) -> _Token | None:
@@ -68,16 +73,18 @@ class _Parser:
 
     def items(self, end: str, depth: int) -> tuple[Item, ...]:
         """Read items up to and including the token `end`."""
-        found = []
+        items = []
         while not self._take(end):
-            keys = [_unescaped(token.text) for token in iter(lambda: self._take("word", "string"), None)]
+            keys = []
+            while token := self._take("word", "string"):
+                keys.append(_unescaped(token.text))
             if not keys:
                 raise self._error("the name of a setting" if end == "end" else "the name of a setting, or }")
             if self._left[-1].kind != "{" and not (len(keys) == 1 and self._take("=")):
                 raise self._error("= after the name of a setting, or { after the labels of a block")
-            found.append(Item(keys[0].lower(), tuple(keys[1:]), *self._value(depth + 1)))
+            items.append(Item(keys[0].lower(), tuple(keys[1:]), *self._value(depth + 1)))
             self._take(",")
-        return tuple(found)
+        return tuple(items)
 
     def _value(self, depth: int) -> tuple[tuple[str, ...], tuple[Item, ...]]:
         if depth > MAX_DEPTH:
@@ -85,17 +92,22 @@ class _Parser:
         if self._take("{"):
             return (), self.items("}", depth)
         if self._take("["):
-            elements = []
+            values: list[str] = []
+            body: list[Item] = []
             while not self._take("]"):
-                elements.append(self._value(depth + 1))
+                element_values, element_body = self._value(depth + 1)
+                values += element_values
+                body += element_body
                 self._take(",")
-            return sum((values for values, _body in elements), ()), sum((body for _values, body in elements), ())
-        token = self._take(
-            "string", "heredoc", "number", *(["word"] if self._left[-1].text in ("true", "false") else [])
-        )
+            return tuple(values), tuple(body)
+        kinds = ["string", "heredoc", "number"]
+        if self._left[-1].text in ("true", "false"):
+            kinds.append("word")
+        token = self._take(*kinds)
         if token is None:
             raise self._error("a value; a string needs double quotes")
-        return (_unescaped(token.text) if token.kind == "string" else token.text,), ()
+        value = _unescaped(token.text) if token.kind == "string" else token.text
+        return (value,), ()
 
 
 def _unescaped(text: str) -> str:
@@ -129,18 +141,23 @@ def read(text: str) -> tuple[Item, ...]:
 
 def _items(value: t.Any) -> tuple[Item, ...]:
     """Return a JSON object, or a list of them, as the items of HCL."""
+    items: list[Item] = []
     if isinstance(value, list):
-        return tuple(item for element in value for item in _items(element))
-    pairs = value.items() if isinstance(value, dict) else ()
-    return tuple(
-        Item(name, (), (inner if isinstance(inner, str) else json.dumps(inner),), _items(inner))
-        for name, inner in pairs
-    )
+        for element in value:
+            items += _items(element)
+    elif isinstance(value, dict):
+        for name, inner in value.items():
+            text = inner if isinstance(inner, str) else json.dumps(inner)
+            items.append(Item(name, (), (text,), _items(inner)))
+    return tuple(items)
 
 
 def value_of(items: t.Iterable[Item], name: str) -> str:
     """Return the last value that is assigned to `name`, or ""."""
-    return next((item.values[0] for item in reversed(list(items)) if item.name == name and item.values), "")
+    for item in reversed(list(items)):
+        if item.name == name and item.values:
+            return item.values[0]
+    return ""
 
 
 def is_true(items: t.Iterable[Item], name: str) -> bool:
@@ -162,5 +179,6 @@ def redact(message: str, text: str | None) -> str:
         return message
     quoted = {json.dumps(value, ensure_ascii=False)[1:-1] for value in values}
     for value in sorted(values | quoted, key=len, reverse=True):
-        message = re.sub(rf"(?<!\w){r'[ |]+'.join(map(re.escape, value.split()))}(?!\w)", "…", message)
+        pattern = r"[ |]+".join(re.escape(word) for word in value.split())
+        message = re.sub(rf"(?<!\w){pattern}(?!\w)", "…", message)
     return message

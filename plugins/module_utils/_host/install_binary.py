@@ -35,23 +35,26 @@ class Program:
     needs: t.Sequence[str] = ()
 
     def __init__(self, module: AnsibleModule, prefix: str) -> None:
-        given = module.params["_given"]
-        self._release = Release(*given["release"])
-        self._kind, self._prefix, self._supervisor = KINDS[self._release.server], prefix, given.get("supervisor", "")
+        package = module.params["_given"]
+        self._release = Release(*package["release"])
+        self._kind = KINDS[self._release.server]
+        self._prefix = prefix
+        self._supervisor = package.get("supervisor", "")
 
     @property
     def name(self) -> str:
-        wanted, host = self._release, platform.machine()
-        what = f"{wanted.server} {wanted.version}"
-        if wanted.processor != host:
+        wanted = self._release
+        processor = platform.machine()
+        title = f"{wanted.server} {wanted.version}"
+        if wanted.processor != processor:
             raise Refused(
-                f"holdfast_release is {what} for the processor {wanted.processor}, and this host has {host}: set it to "
-                "the file for this host's processor, as a host variable. Nothing was changed"
+                f"holdfast_release is {title} for the processor {wanted.processor}, and this host has {processor}: set "
+                "it to the file for this host's processor, as a host variable. Nothing was changed"
             )
         name = f"{self._kind.word}-{wanted.version}"
         if text_of(f"{self._prefix}/{name}/{MARK}") not in ("", wanted.digest):
             raise Refused(
-                f"holdfast_release is another build of {what} than the one in {self._prefix}/{name}: add something to "
+                f"holdfast_release is another build of {title} than the one in {self._prefix}/{name}: add something to "
                 f"the version in the name of the file, such as {wanted.version}+2. Nothing was changed"
             )
         return name

@@ -66,12 +66,15 @@ class Python:
         if name != DEFAULT_PYTHON:
             return cls.of(module, name)
         with contextlib.suppress(RaftError):
-            own = os.path.realpath(f"{installation}/bin/python")
-            return cls.of(module, name if own == os.path.realpath(shutil.which(name) or "/") else own)
+            installed_python = os.path.realpath(f"{installation}/bin/python")
+            if installed_python == os.path.realpath(shutil.which(name) or "/"):
+                return cls.of(module, name)
+            return cls.of(module, installed_python)
         for candidate in (name, *OTHER_PYTHONS):
             with contextlib.suppress(RaftError):
-                if (found := cls.of(module, candidate)).is_final:
-                    return found
+                python = cls.of(module, candidate)
+                if python.is_final:
+                    return python
         raise NoPython(
             f"the holdfast server needs Python {'.'.join(map(str, MIN_PYTHON))} or later, and no release candidate. "
             f"This host has none as {', '.join((name, *OTHER_PYTHONS))}. Nothing was changed. Install one and name it "
@@ -89,27 +92,25 @@ class Python:
             )
         status, output, error = module.run_command([path, "-I", "-c", PROBE_SCRIPT])
         try:
-            about = json.loads(output.strip().splitlines()[-1]) if status == 0 else {}
+            facts = json.loads(output.strip().splitlines()[-1]) if status == 0 else {}
         except (IndexError, ValueError):
-            about = {}
-        if not about:
-            last = (error or output).strip().splitlines()[-1:]
+            facts = {}
+        if not facts:
+            lines = (error or output).strip().splitlines()
+            reason = lines[-1] if lines else f"status {status}"
+            raise RaftError(f"{name} is not a working Python interpreter ({reason}). Nothing was changed")
+        if tuple(facts["version"][:2]) < MIN_PYTHON:
             raise RaftError(
-                f"{name} is not a working Python interpreter ({''.join(last) or f'status {status}'}). Nothing was "
-                "changed"
-            )
-        if tuple(about["version"][:2]) < MIN_PYTHON:
-            raise RaftError(
-                f"the host has Python {'.'.join(map(str, about['version'][:3]))} as {name}; the node needs "
+                f"the host has Python {'.'.join(map(str, facts['version'][:3]))} as {name}; the node needs "
                 f"{'.'.join(map(str, MIN_PYTHON))} or later. Nothing was changed. Name another interpreter with "
                 "holdfast_node_python"
             )
         return cls(
             path,
-            about["soabi"],
-            about["target"],
-            tuple(about.get("places", ())),
-            about["version"][3:] in ([], ["final"]),
+            facts["soabi"],
+            facts["target"],
+            tuple(facts.get("places", ())),
+            facts["version"][3:] in ([], ["final"]),
         )
 
 
@@ -120,7 +121,9 @@ class Holdfast:
     """
 
     def __init__(self, module: AnsibleModule, prefix: str) -> None:
-        self._module, self._prefix, self._version = module, prefix, module.params["_given"]["version"]
+        self._module = module
+        self._prefix = prefix
+        self._version = module.params["_given"]["version"]
 
     @functools.cached_property
     def _python(self) -> Python:
@@ -146,27 +149,24 @@ class Holdfast:
 
         A system upgrade may have removed or replaced its interpreter.
         """
+        command = [f"{home}/bin/python", "-I", "-c", "import holdfast"]
         try:
-            return bool(
-                self._module.run_command(
-                    [f"{home}/bin/python", "-I", "-c", "import holdfast"], handle_exceptions=False
-                )[0]
-                == 0
-            )
+            status, _output, _error = self._module.run_command(command, handle_exceptions=False)
         except OSError:
             return False
+        return bool(status == 0)
 
     def install(self, archive: str, home: str) -> None:
         """Run the archive's installer with the interpreter that the node will use."""
         prefix = os.path.dirname(home)
-        with tempfile.TemporaryDirectory(dir=prefix, prefix=".installer-") as place:
+        with tempfile.TemporaryDirectory(dir=prefix, prefix=".installer-") as directory:
             with tarfile.open(archive) as tar:
                 source = tar.extractfile("install.py")
                 if source is None:
                     raise RaftError(f"{archive} is not a holdfast node archive")
-                with open(os.path.join(place, "install.py"), "wb") as target:
+                with open(os.path.join(directory, "install.py"), "wb") as target:
                     target.write(source.read())
-            command = [self._python.path, "-I", os.path.join(place, "install.py"), prefix, self._version]
+            command = [self._python.path, "-I", os.path.join(directory, "install.py"), prefix, self._version]
             status, output, error = self._module.run_command([*command, "--archive", archive])
         if status:
             raise RaftError(" ".join((error or output).split()))

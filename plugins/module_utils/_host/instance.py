@@ -13,6 +13,7 @@ from __future__ import annotations
 import contextlib
 import difflib
 import fcntl
+import functools
 import glob
 import grp
 import hashlib
@@ -52,17 +53,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership impo
     CLUSTER,
     LEFT,
     check_kind,
-    kind_here,
+    installed_product,
     reason_to_keep,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
 from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import startup_error
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
+from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
-Result = t.Dict[str, t.Any]
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
 MAX_LISTED_PATHS = 5
 RELOAD_TIMEOUT_S = 30
@@ -84,9 +85,15 @@ class Node:
     """One server instance on a host. With `dry`, changes are only predicted."""
 
     def __init__(self, module: AnsibleModule, dry: bool) -> None:
-        given = module.params["_given"]
-        self._release: list[str] = (given or {}).get("release") or []
-        self.kind = KINDS[self._release[0]] if self._release else HOLDFAST if given else kind_here(module.params)
+        package = module.params["_given"] or {}
+        self._release: list[str] = package.get("release") or []
+        if self._release:
+            self.kind = KINDS[self._release[0]]
+        elif package:
+            self.kind = HOLDFAST
+        else:
+            self.kind = installed_product(module.params)
+        self._only_inspects = bool(package.get("looks"))
         self.options = config.named(module.params, self.kind)
         self.paths = config.InstancePaths.of(self.options, self.kind)
         self.changes = Changes(module, dry)
@@ -98,9 +105,12 @@ class Node:
         self._service: Service = Systemd(module, self.paths) if systemd else self._process
         self._systemd = systemd
         self._digest_without_new_defaults = ""
-        self._account = self.options["user"] if self.options["create_user"] else pwd.getpwuid(os.getuid()).pw_name
+        if self.options["create_user"]:
+            self._account = self.options["user"]
+        else:
+            self._account = pwd.getpwuid(os.getuid()).pw_name
 
-    def inspect(self) -> Result:
+    def inspect(self) -> Inspection:
         """Return the node's current state for the module's result.
 
         `has_data` means that it has Raft state, `storage` is from `facts.storage`, and `ca` and `certificate` are PEM.
@@ -116,7 +126,7 @@ class Node:
             "log_command": self._service.log_command,
         }
 
-    def present(self, switch: bool, always: bool = False, starts: bool = True) -> Result:
+    def present(self, switch: bool, always: bool = False, starts: bool = True) -> Inspection:
         """Install, configure and start the node.
 
         With `switch`, an outdated node is restarted. With `always`, any running node is restarted. Without `starts`, a
@@ -124,60 +134,65 @@ class Node:
 
         Raises ArchiveNeeded before anything is installed, and RaftError.
         """
-        found = self.inspect()
-        self._check_request(found)
+        inspection = self.inspect()
+        self._check_request(inspection)
         start, texts = self._wanted()
-        found["previous_version"] = self._previous_version()
-        found["seal"] = self._seal(texts[self.paths.configuration])
-        current = facts.text_of(self.paths.configuration)
-        found["audit_blocks"] = {
-            "configured": list(audit.declared(current)),
-            "added": audit.added(current, texts[self.paths.configuration]),
-        }
-        fault = self._access_error(start.home, self._server.needs) or self._audit_error(found["audit_blocks"]["added"])
-        if fault:
-            raise Refused(f"{fault}. Nothing was changed")
-        owed = found["running"] and os.path.exists(self.paths.owed)  # an earlier run was interrupted before the reload
-        if owed and not self.changes.dry:
+        inspection["previous_version"] = self._previous_version()
+        configuration = texts[self.paths.configuration]
+        inspection["seal"] = self._seal(configuration)
+        old_configuration = facts.text_of(self.paths.configuration)
+        added_devices = audit.added(old_configuration, configuration)
+        inspection["audit_blocks"] = {"configured": list(audit.declared(old_configuration)), "added": added_devices}
+        error = self._access_error(start.home, self._server.needs) or self._audit_error(added_devices)
+        if error:
+            raise Refused(f"{error}. Nothing was changed")
+
+        running = inspection["running"]
+        reload_owed = running and os.path.exists(self.paths.owed)  # An earlier run was interrupted before the reload.
+        if reload_owed and not self.changes.dry:
             restore_backup(self.paths.kept)
             os.unlink(self.paths.owed)
         for warning in hardening.warnings(self.kind, config.audit_directories(self.options)):
             self._module.warn(warning)
         if not self._is_installed(start.home):
-            if not self.options["_given"].get("looks"):
-                hardening.check_fapolicyd(self._module, self.kind, self.prefix)
             self._install(start.home)
-            found.update({"archive_for": self._server.target} if self.changes.dry else {})
+            if self.changes.dry:
+                inspection["archive_for"] = self._server.target
         self._prepare_host()
         self._configure_logrotate()
-        hashes = (self._service.running() or "").split("-"), start.digest.split("-")
-        # A server that has data ignores retry_join, so changed stanzas can wait for its next start.
-        outdated = found["running"] and (
-            hashes[0][0] != hashes[1][0] or (not found["has_data"] and hashes[0] != hashes[1])
-        )
-        restarted = found["running"] and (always or (outdated and switch))
-        if restarted:
+
+        running_digest = self._service.running() or ""
+        outdated = running and _is_outdated(running_digest, start.digest, inspection["has_data"])
+        restarts = running and (always or (outdated and switch))
+        if restarts:
             self.changes.do("restart", lambda: self._switch(start, texts))
             self.changes.preview(lambda: self._write(texts))
         elif not outdated:
-            if found["running"] and (owed or self._differs(texts[self.paths.configuration])):
-                self.changes.do("reload", lambda: self._reload(start, texts))
-                self.changes.preview(lambda: self._write(texts))
-            else:
-                self._write(texts)
-            if starts and (not found["running"] or not self._service.settled()):
+            self._update_files(start, texts, running, reload_owed)
+            if starts and (not running or not self._service.settled()):
                 self.changes.do("start", lambda: self._service.start(start))
-        if found["running"] and not restarted and "reload" not in self.changes.done and self._serves_old_certificate():
+        has_loaded_files = restarts or "reload" in self.changes.done
+        if running and not has_loaded_files and self._serves_old_certificate():
             self.changes.do("reload", self._service.reload)
-        pending = bool(outdated and not restarted)
-        return {
-            **found,
-            "restart": pending,
-            "pending_diff": self._pending_diff(start.home, texts) if pending and self._module._diff else [],
-            "version": os.path.basename(start.home),
-            "change": self._change(start.home, texts[self.paths.configuration], pending),
-            "new_defaults": pending and hashes[0][0] == self._digest_without_new_defaults,
-        }
+
+        restart_pending = outdated and not restarts
+        inspection["restart"] = restart_pending
+        inspection["pending_diff"] = []
+        if restart_pending and self._module._diff:
+            inspection["pending_diff"] = self._pending_diff(start.home, texts)
+        inspection["version"] = os.path.basename(start.home)
+        inspection["change"] = self._change(start.home, configuration, restart_pending)
+        lacks_only_defaults = _digest_without_joins(running_digest) == self._digest_without_new_defaults
+        inspection["new_defaults"] = restart_pending and lacks_only_defaults
+        return inspection
+
+    def _update_files(self, start: Start, texts: t.Mapping[str, str], running: bool, reload_owed: bool) -> None:
+        """Write the files of a server that needs no restart, and reload it if they affect it."""
+        if running and (reload_owed or self._differs(texts[self.paths.configuration])):
+            self.changes.do("reload", lambda: self._reload(start, texts))
+            self.changes.preview(lambda: self._write(texts))
+        else:
+            self._write(texts)
 
     def _previous_version(self) -> str:
         """Return the installation that the service runs, or has last run. A newer one may be waiting for a restart."""
@@ -199,49 +214,52 @@ class Node:
             diff = []
             if path != self.paths.environment:
                 hide = str if path == self.paths.unit_file else config.hidden
-                old_lines, new_lines = hide(old_text).splitlines(), hide(new_text).splitlines()
+                old_lines = hide(old_text).splitlines()
+                new_lines = hide(new_text).splitlines()
                 diff = list(difflib.unified_diff(old_lines, new_lines, path, path, lineterm=""))
             lines += diff or [f"{path}: the change is not shown, because it may be secret"]
         return lines
 
     def _change(self, home: str, wanted: str, pending: bool) -> str:
-        """Return an ID for the change that the next restart applies or, unless one is `pending`, that the last restart
-        has applied.
+        """Return an ID for the change that the `pending` restart applies, or else that the last one has applied.
 
         Return "" if there is none, or if it cannot be undone after another server has led, because it concerns the
         version or the seal.
         """
-        files = (self.paths.configuration, self._service.files[0])
-        before, service = (facts.text_of(file) if pending else kept_text(self.paths.kept, file) for file in files)
-        if f"{home}/" not in service or blocks.describe(before) != blocks.describe(wanted):
+        if pending:
+            old_configuration = facts.text_of(self.paths.configuration)
+            old_service = facts.text_of(self._service.files[0])
+        else:
+            old_configuration = kept_text(self.paths.kept, self.paths.configuration)
+            old_service = kept_text(self.paths.kept, self._service.files[0])
+        if f"{home}/" not in old_service or blocks.describe(old_configuration) != blocks.describe(wanted):
             return ""
-        old, new = (set(config.hidden(text).splitlines()) for text in (before, wanted))
-        return hashlib.sha256(repr([sorted(old - new), sorted(new - old)]).encode()).hexdigest()[:12]
+        old_lines = set(config.hidden(old_configuration).splitlines())
+        new_lines = set(config.hidden(wanted).splitlines())
+        difference = [sorted(old_lines - new_lines), sorted(new_lines - old_lines)]
+        return _sha256(repr(difference))[:12]
 
     def _seal(self, configuration: str) -> blocks.HostSeal:
-        """Return the seal blocks of this server's current configuration and of the new `configuration`, without their
-        secrets.
-        """
+        """Return the seal blocks of the current configuration and of the new `configuration`, without secrets."""
         variables = config.variables(self.options)
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
-        return blocks.HostSeal(
-            configured=blocks.describe(facts.text_of(self.paths.configuration)),
-            wanted=None if elsewhere else blocks.describe(configuration),
-            # A drop-in file of the unit may set the variables.
-            missing=[] if missing and self._service.altered else missing,
-        )
+        if missing and self._service.altered:
+            missing = []  # A drop-in file of the unit may set the variables.
+        configured = blocks.describe(facts.text_of(self.paths.configuration))
+        wanted = None if elsewhere else blocks.describe(configuration)
+        return blocks.HostSeal(configured=configured, wanted=wanted, missing=missing)
 
-    def renewed(self) -> Result:
+    def renewed(self) -> Inspection:
         """Replace the certificates of an installed node, and let a running one load them.
 
         Raise RaftError if it does not.
         """
-        found = self.inspect()
-        if not found["certificate"]:
+        inspection = self.inspect()
+        if not inspection["certificate"]:
             raise Refused(f"there is no {self.paths.certificate} to renew. Install the server first")
         self._write_certificates()
-        if found["running"] and self._serves_old_certificate():
+        if inspection["running"] and self._serves_old_certificate():
             self.changes.do("reload", self._service.reload)
             deadline = time.monotonic() + RELOAD_TIMEOUT_S
             while not self.changes.dry and self._serves_old_certificate():
@@ -250,9 +268,9 @@ class Node:
                         f"the server has not loaded its new certificate. See its log: {self._service.log_command}"
                     )
                 time.sleep(0.2)
-        return found
+        return inspection
 
-    def previous(self) -> Result:
+    def previous(self) -> Inspection:
         """Roll back to the previous configuration and version.
 
         Do nothing if there are none, or if rollback is disabled.
@@ -266,116 +284,140 @@ class Node:
             _progress.record("restored the previous files")
             self._service.again()
 
-    def absent(self) -> Result:
+    def absent(self) -> Inspection:
         """Stop the node and remove its files, leaving other software untouched.
 
         With the host's last instance, also remove the installed versions, empty directories and the account. If the
         server is not removed, for example because of `remove_only`, `kept` in the result gives the reason.
         """
-        found = self.inspect()
+        inspection = self.inspect()
         only = self.options["remove_only"]
         if self.changes.dry and only == LEFT:  # in a dry run, the server has not left its cluster yet
             only = CLUSTER
-        kept = conflicts.others(self.paths, self._service.unit) or reason_to_keep(
-            facts.text_of(self.paths.configuration), only, self.options["cluster_name"], found["running"]
-        )
-        if kept:
-            self._module.warn(kept)
-            return {**found, "kept": kept}
-        if found["running"] or (self._systemd and os.path.exists(self.paths.unit_file)):
+        reason = conflicts.ownership_error(self.paths, self._service.unit)
+        if not reason:
+            configuration = facts.text_of(self.paths.configuration)
+            reason = reason_to_keep(configuration, only, self.options["cluster_name"], inspection["running"])
+        inspection["kept"] = reason
+        if reason:
+            self._module.warn(reason)
+            return inspection
+        if inspection["running"] or (self._systemd and os.path.exists(self.paths.unit_file)):
             self.changes.do("stop", self._service.stop)
-        paths = self.paths
-        left = [] if self.changes.dry else _processes(f"-config={paths.configuration}")
-        if left:
-            raise Refused(
-                f"the node still runs (PID {left[0]}), but was not started by "
-                f"{'systemd' if self._systemd else 'the supervisor'}; its data were not removed. Set "
-                "holdfast_node_service_manager to the manager that runs it, or stop it"
-            )
+        if not self.changes.dry:
+            self._check_stopped()
         self._remove_logrotate_file()
         # Remove the configuration last. If a removal fails, the next run needs it to identify the server.
-        faults: list[str] = []
-        for directories in ((paths.data, paths.run, paths.log), (paths.config,)):
-            for directory in filter(removable, directories):
-                self.changes.do(f"no {directory}", lambda directory=directory: faults.extend(remove(directory)))  # type: ignore[misc]
-            _raise_if_not_removed(faults)
+        self._remove_directories([self.paths.data, self.paths.run, self.paths.log])
+        self._remove_directories([self.paths.config])
         if os.path.isdir(self.prefix) and not self.changes.dry:
             with open(os.path.join(self.prefix, ".lock"), "w", encoding="utf-8") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)  # instances on one host may be removed at the same time
                 self._remove_shared_files()
-        return {**found, "running": False, "has_data": False, "kept": ""}
+        inspection["running"] = False
+        inspection["has_data"] = False
+        return inspection
 
-    def _check_request(self, found: Result) -> None:
+    def _check_stopped(self) -> None:
+        """Raise Refused if a process still runs with this node's configuration."""
+        pids = _processes(f"-config={self.paths.configuration}")
+        if pids:
+            manager = "systemd" if self._systemd else "the supervisor"
+            raise Refused(
+                f"the node still runs (PID {pids[0]}), but was not started by {manager}; its data were not removed. "
+                "Set holdfast_node_service_manager to the manager that runs it, or stop it"
+            )
+
+    def _remove_directories(self, directories: t.Iterable[str]) -> None:
+        """Remove as much of the directories as possible, then raise RaftError if anything remains."""
+        failures: list[str] = []
+
+        def remove_directory(directory: str) -> None:
+            failures.extend(remove(directory))
+
+        for directory in directories:
+            if removable(directory):
+                self.changes.do(f"no {directory}", functools.partial(remove_directory, directory))
+        _raise_if_not_removed(failures)
+
+    def _check_request(self, inspection: Inspection) -> None:
         """Raise Refused, before any change, if the request cannot work or would harm other software."""
-        options, there = self.options, found["storage"] if found["has_data"] else ""
+        options = self.options
         if options["audit_log_days"] < -1:
             raise Refused(
                 "holdfast_node_audit_log_days must be a number of days, -1 to keep all, or 0 for no rotation. Nothing "
                 "was changed"
             )
-        if not options["_given"].get("looks"):
+        if not self._only_inspects:
             check_kind(self._module.params, self.kind)
-        wanted = "raft" if options["storage"] == "raft" else f"{options['storage']} {options['postgresql_table']}"
-        if there and there != wanted:
+        current = inspection["storage"]
+        wanted = options["storage"]
+        if wanted != "raft":
+            wanted += f" {options['postgresql_table']}"
+        if inspection["has_data"] and current and current != wanted:
             raise Refused(
-                f"holdfast_storage: this server's cluster has its data in {_place(there)}, and the inventory says "
-                f"{_place(wanted)}. Data does not move from one storage to another: build a new cluster for that, "
-                "under another name. Nothing was changed"
+                f"holdfast_storage: this server's cluster has its data in {_describe_storage(current)}, and the "
+                f"inventory says {_describe_storage(wanted)}. Data does not move from one storage to another: build a "
+                "new cluster for that, under another name. Nothing was changed"
             )
-        looks = options["_given"].get("looks")
-        other = "" if looks else conflicts.find_conflict(options, self.paths, self._service.pid, self._service.unit)
-        other = other or ("" if looks else startup_error(options, self.paths, self._service.pid))
-        if other:
-            raise Refused(f"{other}. Nothing was changed")
+        if self._only_inspects:
+            return
+        error = conflicts.find_conflict(options, self.paths, self._service.pid, self._service.unit)
+        if not error:
+            error = startup_error(options, self.paths, self._service.pid)
+        if error:
+            raise Refused(f"{error}. Nothing was changed")
 
     def _access_error(self, home: str, interpreter: t.Sequence[str]) -> str:
         """Return the reason why the server could not access a path that it needs, or "".
 
         The check is skipped if the run only inspects the host, or if a drop-in may have changed what the unit can see.
         """
-        if self.options["_given"].get("looks") or self._service.altered:
+        if self._only_inspects or self._service.altered:
             return ""
         return access_error(self.options, self.paths, home, interpreter, self._systemd)
 
     def _audit_error(self, added: t.Collection[str]) -> str:
         """Return the reason why OpenBao would start, but could not become the leader with its audit blocks, or ""."""
-        if self.kind != OPENBAO or self.options["_given"].get("looks"):
+        if self.kind != OPENBAO or self._only_inspects:
             return ""
-        fault = audit.block_error(self.options, added, self._systemd and not self._service.altered)
-        return fault and f"holdfast_audit: {fault}"
+        error = audit.block_error(self.options, added, self._systemd and not self._service.altered)
+        return f"holdfast_audit: {error}" if error else ""
 
     def _wanted(self) -> tuple[Start, dict[str, str]]:
         """Return the parameters with which the server should be started, and the desired content of its files by path.
 
         These are the configuration, the environment file and, with systemd, the unit.
         """
-        options, paths = self.options, self.paths
+        options = self.options
+        paths = self.paths
         package = options["_given"]
-        self._server: Server = (
-            Holdfast(self._module, self.prefix) if self.kind == HOLDFAST else Program(self._module, self.prefix)
-        )
+        installer = Holdfast if self.kind == HOLDFAST else Program
+        self._server: Server = installer(self._module, self.prefix)
         home = f"{self.prefix}/{self._server.name}"
-        given = config.variables(options)
+        variables = config.variables(options)
         stanzas = config.joins(options, paths)
-        bare = config.configuration(config.without_reloadable(options, self.kind), paths, [])
+        startup_settings = config.configuration(config.without_reloadable(options, self.kind), paths, [])
 
         def unit(digest: str) -> str:
             if not self._systemd:
                 return ""
-            return config.unit(options, paths, self._account, home, bool(given), package["extras"], digest)
+            return config.unit(options, paths, self._account, home, bool(variables), package["extras"], digest)
 
         protected = config.protected(options, self.kind)
-        secret = config.environment_digest({**given, **({"": protected} if protected else {})}, options["node_id"])
-        started_with = "\0".join((bare, home, unit(""), secret))
-        digest = hashlib.sha256(started_with.encode()).hexdigest()
-        self._digest_without_new_defaults = hashlib.sha256(
-            config.without_new_defaults(started_with).encode()
-        ).hexdigest()
-        digest += f"-{hashlib.sha256(json.dumps(stanzas, sort_keys=True).encode()).hexdigest()[:8]}"
+        secrets = dict(variables)
+        if protected:
+            secrets[""] = protected
+        secrets_digest = config.environment_digest(secrets, options["node_id"])
+        started_with = "\0".join((startup_settings, home, unit(""), secrets_digest))
+        self._digest_without_new_defaults = _sha256(config.without_new_defaults(started_with))
+        joins_digest = _sha256(json.dumps(stanzas, sort_keys=True))[:8]
+        digest = f"{_sha256(started_with)}-{joins_digest}"
         listen = config.Addresses.of(options).listen
-        start = Start(home, self._account if options["create_user"] else "", bool(given), digest, listen)
+        account = self._account if options["create_user"] else ""
+        start = Start(home, account, bool(variables), digest, listen)
         texts = {
-            paths.environment: config.environment_file(given),
+            paths.environment: config.environment_file(variables),
             paths.configuration: config.configuration(options, paths, stanzas),
         }
         if self._systemd:
@@ -383,10 +425,13 @@ class Node:
         return start, texts
 
     def _is_installed(self, home: str) -> bool:
-        name, installed = os.path.basename(home), facts.Installed.below(self.prefix)
+        name = os.path.basename(home)
+        installed = facts.Installed.below(self.prefix)
         return name in installed.complete and installed.current == name and self._works(home)
 
     def _install(self, home: str) -> None:
+        if not self._only_inspects:
+            hardening.check_fapolicyd(self._module, self.kind, self.prefix)
         archive = self.options["_given"]["path"]
         if not archive and not self.changes.dry:
             raise ArchiveNeeded(self._server.target)
@@ -423,11 +468,15 @@ class Node:
     def _server_owner(self, mode: int) -> Owner:
         """Return the ownership for a file that belongs to the server's account."""
         options = self.options
-        return (
-            Owner(options["user"], options["group"] or options["user"], mode)
-            if options["create_user"]
-            else Owner(None, None, mode)
-        )
+        if not options["create_user"]:
+            return Owner(None, None, mode)
+        return Owner(options["user"], options["group"] or options["user"], mode)
+
+    def _root_owner(self, mode: int) -> Owner:
+        """Return the ownership for a file that the server's account must not access, if it has its own."""
+        if not self.options["create_user"]:
+            return Owner(None, None, mode)
+        return Owner("root", "root", mode)
 
     def _group(self) -> str:
         """Return the group that the process runs with.
@@ -444,59 +493,70 @@ class Node:
 
     def _prepare_host(self) -> None:
         """Create the account, directories, certificates, the needrestart exclusion and the link to the CLI."""
-        options, paths, changes = self.options, self.paths, self.changes
+        options = self.options
         if options["create_user"]:
-            changes.account(options["user"], options["group"] or options["user"], options["data_dir"])
-        own = self._server_owner(0o700)
-        wanted = {options["config_dir"]: self._owner(0o750), options["data_dir"]: own}
-        instance = {paths.config: self._owner(0o750), paths.data: own}
+            self.changes.account(options["user"], options["group"] or options["user"], options["data_dir"])
+        self._create_directories()
+        self._write_certificates()
+        if self._systemd:
+            self._configure_needrestart()
+            self._link_command()
+
+    def _create_directories(self) -> None:
+        options = self.options
+        paths = self.paths
+        changes = self.changes
+        server_owner = self._server_owner(0o700)
+        parents = {options["config_dir"]: self._owner(0o750), options["data_dir"]: server_owner}
+        instance = {paths.config: self._owner(0o750), paths.data: server_owner}
         if not self._systemd:
             # The supervisor runs as root and trusts the content of these directories, so the server must not be able to
             # write there.
-            its = Owner("root", "root", 0o700) if options["create_user"] else Owner(None, None, 0o700)
-            wanted.update({options["run_dir"]: its, options["log_dir"]: its})
-            instance.update({paths.run: its, paths.log: its})
-        for directory, owner in wanted.items():
+            root_owner = self._root_owner(0o700)
+            parents.update({options["run_dir"]: root_owner, options["log_dir"]: root_owner})
+            instance.update({paths.run: root_owner, paths.log: root_owner})
+        for directory, owner in parents.items():
             # Leave existing directories alone, because they may be shared, like /var/log. An exception is a supervisor
             # directory that an earlier version gave to the server's account.
             supervised = not self._systemd and directory in (options["run_dir"], options["log_dir"])
             if (
                 not os.path.isdir(directory)
-                or (supervised and self._has_account(directory))
+                or (supervised and self._belongs_to_server(directory))
                 or is_orphaned(directory, owner.mode)
             ):
                 changes.directory(directory, owner)
         for directory, owner in instance.items():
             changes.directory(directory, owner)
-        for directory in filter(lambda path: not os.path.isdir(path), config.audit_directories(options)):
-            changes.directory(directory, own)
+        for directory in config.audit_directories(options):
+            if not os.path.isdir(directory):
+                changes.directory(directory, server_owner)
         plugins = config.Plugins.of(options, self.kind)
         if plugins.directory and not os.path.isdir(plugins.directory):
-            changes.directory(plugins.directory, own if plugins.downloads else self._owner(0o750))
-        self._write_certificates()
-        if self._systemd:
-            for directory in config.NEEDRESTART:
-                if not os.path.isdir(directory):
-                    changes.directory(directory, Owner("root", "root", 0o755))
-            changes.file(
-                self._needrestart_file,
-                config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word),
-                Owner("root", "root", 0o644),
-                shown=str,
-            )
-            there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
-            if not there and os.path.isdir(COMMANDS):
-                changes.do(self._command, lambda: os.symlink(self._program, self._command))
+            owner = server_owner if plugins.downloads else self._owner(0o750)
+            changes.directory(plugins.directory, owner)
+
+    def _configure_needrestart(self) -> None:
+        for directory in config.NEEDRESTART:
+            if not os.path.isdir(directory):
+                self.changes.directory(directory, Owner("root", "root", 0o755))
+        text = config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word)
+        self.changes.file(self._needrestart_file, text, Owner("root", "root", 0o644), for_diff=str)
+
+    def _link_command(self) -> None:
+        """Put the CLI on the PATH, unless the host has a program with its name."""
+        exists = any(os.path.lexists(f"{directory}/{self.kind.program}") for directory in (COMMANDS, "/usr/bin"))
+        if not exists and os.path.isdir(COMMANDS):
+            self.changes.do(self._command, lambda: os.symlink(self._program, self._command))
 
     def _write_certificates(self) -> None:
-        options, paths, changes = self.options, self.paths, self.changes
-        for path, name in (
-            (paths.ca, "tls_ca_content"),
-            (paths.certificate, "tls_cert_content"),
-            (paths.key, "tls_key_content"),
-        ):
-            if options[name]:
-                changes.file(path, options[name], self._owner(0o640))
+        contents = {
+            self.paths.ca: self.options["tls_ca_content"],
+            self.paths.certificate: self.options["tls_cert_content"],
+            self.paths.key: self.options["tls_key_content"],
+        }
+        for path, content in contents.items():
+            if content:
+                self.changes.file(path, content, self._owner(0o640))
 
     @property
     def _is_system_service(self) -> bool:
@@ -505,25 +565,23 @@ class Node:
 
     def _configure_logrotate(self) -> None:
         """Write the logrotate file for the audit logs, or remove it if there is nothing to rotate."""
-        options, root = self.options, Owner(None, None, 0o644)
-        files = (
-            logrotate.files_to_rotate(options, self.paths)
-            if options["audit_log_days"] and self._is_system_service
-            else []
-        )
+        options = self.options
+        files = []
+        if options["audit_log_days"] and self._is_system_service:
+            files = logrotate.files_to_rotate(options, self.paths)
         if not files:
             self._remove_logrotate_file()
             return
-        if not (facts.text_of(logrotate.path_of(self.paths)) or config.MANAGED).startswith(config.MANAGED):
-            self._module.warn(
-                f"{logrotate.path_of(self.paths)} is your own file, and does not rotate {files[0]}: add that log to it"
-            )
+        path = logrotate.path_of(self.paths)
+        old_text = facts.text_of(path)
+        if old_text and not old_text.startswith(config.MANAGED):
+            self._module.warn(f"{path} is your own file, and does not rotate {files[0]}: add that log to it")
             return
         if not os.path.isdir(logrotate.DIRECTORY):
-            self.changes.directory(logrotate.DIRECTORY, root._replace(mode=0o755))
-        owner = self._account, self._group() if options["create_user"] else self._account
-        text = logrotate.render(files, options, self.paths, owner, self._systemd)
-        written = self.changes.file(logrotate.path_of(self.paths), text, root, shown=str)
+            self.changes.directory(logrotate.DIRECTORY, Owner(None, None, 0o755))
+        group = self._group() if options["create_user"] else self._account
+        text = logrotate.render(files, options, self.paths, (self._account, group), self._systemd)
+        written = self.changes.file(path, text, Owner(None, None, 0o644), for_diff=str)
         if written and not self.changes.dry and not self._module.get_bin_path("logrotate"):
             self._module.warn(
                 "logrotate is not installed, so the audit log grows until its disk is full: install the package "
@@ -548,7 +606,7 @@ class Node:
     def _needrestart_file(self) -> str:
         return f"{config.NEEDRESTART[-1]}/{self.kind.word}.conf"
 
-    def _has_account(self, directory: str) -> bool:
+    def _belongs_to_server(self, directory: str) -> bool:
         """Return whether `directory` belongs to the server's own operating system account.
 
         Return False if that is root or missing.
@@ -582,9 +640,7 @@ class Node:
         shutil.rmtree(paths.kept)  # there was no restart, so there is nothing to roll back
 
     def _serves_old_certificate(self) -> bool:
-        """Return whether the running server presents a TLS certificate other than the desired one, as after an
-        interrupted run.
-        """
+        """Return whether the server presents another certificate than the desired one, as after an interrupted run."""
         wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
         return bool(wanted) and facts.served(config.Addresses.of(self.options).listen) not in ("", wanted)
 
@@ -592,20 +648,22 @@ class Node:
         paths = self.paths
         for path, text in texts.items():
             if path == paths.unit_file:
-                self.changes.file(path, text, Owner("root", "root", 0o644), shown=str)
+                self.changes.file(path, text, Owner("root", "root", 0o644), for_diff=str)
             elif path == paths.environment:
-                owner = Owner("root", "root", 0o600) if self.options["create_user"] else Owner(None, None, 0o600)
-                self.changes.file(path, text, owner) if text else self.changes.no_file(path)
+                if text:
+                    self.changes.file(path, text, self._root_owner(0o600))
+                else:
+                    self.changes.no_file(path)
             else:
-                secret = config.hidden(text) != text
-                self.changes.file(
-                    path, text, self._server_owner(0o600) if secret else self._owner(0o640), shown=config.hidden
-                )
+                has_secrets = config.hidden(text) != text
+                owner = self._server_owner(0o600) if has_secrets else self._owner(0o640)
+                self.changes.file(path, text, owner, for_diff=config.hidden)
         if self.changes.done and not self.changes.dry:
             hardening.restore_labels(self._module, [self.prefix, paths.config, paths.data, *texts])
 
     def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
-        paths, stopped = self.paths, False
+        paths = self.paths
+        stopped = False
         keep(paths.kept, [paths.configuration, paths.environment, *self._service.files])
         try:
             self._write(texts)
@@ -622,13 +680,13 @@ class Node:
                     "and run again. The only way to roll back is to restore a snapshot from before the upgrade into a "
                     "new cluster"
                 ) from exc
-            now = "runs with the old ones"
+            outcome = "runs with the old ones"
             if restore_backup(paths.kept) and stopped:
                 try:
                     self._service.again()
                 except RaftError as again:
-                    now = f"does not run with the old ones either ({again})"
-            raise RaftError(f"{NOT_SWITCHED}, and {now}. The reason: {exc}") from exc
+                    outcome = f"does not run with the old ones either ({again})"
+            raise RaftError(f"{NOT_SWITCHED}, and {outcome}. The reason: {exc}") from exc
 
     def _remove_shared_files(self) -> None:
         """Remove the installed versions, parent directories and account that the host's server instances share.
@@ -636,15 +694,12 @@ class Node:
         They are kept if another instance still has a configuration or data on the host, or runs one of these versions.
         """
         options = self.options
-        units = filter(conflicts.is_ours, map(facts.text_of, glob.glob(f"{config.SYSTEMD}/{self.kind.word}*.service")))
-        spared = config.NEEDRESTART if self._systemd and not any(units) else ()
-        if spared:
+        units = map(facts.text_of, glob.glob(f"{config.SYSTEMD}/{self.kind.word}*.service"))
+        directories = [options["config_dir"], options["data_dir"], options["run_dir"], options["log_dir"], self.prefix]
+        if self._systemd and not any(conflicts.is_managed_unit(unit) for unit in units):
             self.changes.no_file(self._needrestart_file)
-        shared = [options["config_dir"], options["data_dir"], options["run_dir"], options["log_dir"]]
-        configured, stored = (glob.glob(os.path.join(glob.escape(path), "*")) for path in shared[:2])
-        if any(os.path.exists(f"{path}/{kind.word}.hcl") for path in configured for kind in KINDS.values()):
-            return
-        if any(map(facts.has_state, stored)) or facts.in_use(self.prefix):
+            directories += reversed(config.NEEDRESTART)
+        if self._has_other_instance():
             return
         for path in glob.glob(os.path.join(glob.escape(self.prefix), "*", ".complete")):
             if not os.path.islink(os.path.dirname(path)):
@@ -654,26 +709,58 @@ class Node:
                 os.unlink(os.path.join(self.prefix, name))
         if os.path.islink(self._command) and os.readlink(self._command) == self._program:
             os.unlink(self._command)
-        self.changes.done += [f"no {path}" for path in (*shared, self.prefix, *reversed(spared)) if drop(path)]
+        for directory in directories:
+            if drop(directory):
+                self.changes.done.append(f"no {directory}")
         if options["create_user"]:
             self.changes.no_account(options["user"], options["data_dir"])
 
+    def _has_other_instance(self) -> bool:
+        """Return whether another instance has a configuration or data on the host, or runs an installed version."""
+        for directory in glob.glob(os.path.join(glob.escape(self.options["config_dir"]), "*")):
+            if any(os.path.exists(f"{directory}/{kind.word}.hcl") for kind in KINDS.values()):
+                return True
+        for directory in glob.glob(os.path.join(glob.escape(self.options["data_dir"]), "*")):
+            if facts.has_state(directory):
+                return True
+        return facts.in_use(self.prefix)
 
-def _raise_if_not_removed(faults: list[str]) -> None:
+
+def _is_outdated(running_digest: str, wanted_digest: str, has_data: bool) -> bool:
+    """Return whether a running server needs a restart to get the wanted settings."""
+    if has_data:
+        # Such a server ignores retry_join, so changed stanzas can wait for its next start.
+        return _digest_without_joins(running_digest) != _digest_without_joins(wanted_digest)
+    return running_digest != wanted_digest
+
+
+def _digest_without_joins(digest: str) -> str:
+    """Return the part of a configuration hash that does not depend on the retry_join stanzas."""
+    return digest.partition("-")[0]
+
+
+def _sha256(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def _raise_if_not_removed(failures: list[str]) -> None:
     """Raise RaftError if any paths could not be removed."""
-    if faults:
+    if failures:
         raise RaftError(
-            f"the node was stopped, but these paths could not be removed: {shortened(faults, MAX_LISTED_PATHS)}. Make "
-            "them removable, and run again"
+            f"the node was stopped, but these paths could not be removed: {shortened(failures, MAX_LISTED_PATHS)}. "
+            "Make them removable, and run again"
         )
 
 
 def _processes(word: str) -> list[int]:
     """Return the PIDs of the processes that have `word` as an argument."""
-    found = ((path.split("/")[2], facts.text_of(path).split("\0")) for path in glob.glob("/proc/[0-9]*/cmdline"))
-    return [int(pid) for pid, words in found if word in words]
+    pids = []
+    for path in glob.glob("/proc/[0-9]*/cmdline"):
+        if word in facts.text_of(path).split("\0"):
+            pids.append(int(path.split("/")[2]))
+    return pids
 
 
-def _place(storage: str) -> str:
+def _describe_storage(storage: str) -> str:
     kind, _blank, table = storage.partition(" ")
     return f"the table {table} of {kind}" if table else kind

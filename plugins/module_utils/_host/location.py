@@ -17,7 +17,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
 from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import kind_here
+from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import installed_product
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Systemd
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import (
     UNIT_PROPERTIES,
@@ -55,15 +55,16 @@ class Installation:
 
         Otherwise return "".
         """
-        found = self.settings.raft("path")
-        return found.rstrip("/") if os.path.isabs(found) else ""
+        path = self.settings.raft("path")
+        return path.rstrip("/") if os.path.isabs(path) else ""
 
     @property
     def audit_blocks(self) -> dict[str, dict[str, t.Any]]:
         """Return the audit devices that the configuration declares, without their secrets."""
-        return masked(
-            {path: device for file in self.settings.files for path, device in audit.declared(text_of(file)).items()}
-        )
+        devices = {}
+        for file in self.settings.files:
+            devices.update(audit.declared(text_of(file)))
+        return masked(devices)
 
     @property
     def node_id(self) -> str:
@@ -78,20 +79,23 @@ def locate(module: AnsibleModule) -> Installation:
     With `service`, it is one that this collection did not install.
     """
     location = {name: value for name, value in module.params["location"].items() if value}
-    return _unmanaged(module, location) if "service" in location else _managed(module, {**DEFAULTS, **location})
+    if "service" in location:
+        return _unmanaged(module, location)
+    return _managed(module, {**DEFAULTS, **location})
 
 
 def _managed(module: AnsibleModule, location: config.Options) -> Installation:
-    product = kind_here(location)
+    product = installed_product(location)
     options = config.named(location, product)
-    paths, prefix, manager = (
-        config.InstancePaths.of(options, product),
-        options["prefix"].rstrip("/"),
-        options["service_manager"],
-    )
+    paths = config.InstancePaths.of(options, product)
+    prefix = options["prefix"].rstrip("/")
+    manager = options["service_manager"]
     program = f"{prefix}/current/bin/{product.program}"
     has_systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
-    environment = _of_unit(module, paths.unit).environment if has_systemd else read_environment([paths.environment])
+    if has_systemd:
+        environment = _of_unit(module, paths.unit).environment
+    else:
+        environment = read_environment([paths.environment])
     settings = Settings.of_files(program, [paths.configuration], environment)
     if has_systemd:
         return Installation(
@@ -106,8 +110,10 @@ def _managed(module: AnsibleModule, location: config.Options) -> Installation:
 def _unmanaged(module: AnsibleModule, location: config.Options) -> Installation:
     unit = location["service"]
     settings = _of_unit(module, unit)
-    found = settings.raft("path")
-    data_dir = location.get("storage_path") or (found if os.path.isabs(found) and os.path.isdir(found) else "")
+    raft_path = settings.raft("path")
+    data_dir = location.get("storage_path") or ""
+    if not data_dir and os.path.isabs(raft_path) and os.path.isdir(raft_path):
+        data_dir = raft_path
     paths = config.InstancePaths(config="", data=data_dir, run="", log="", unit=unit)
     return Installation(
         Systemd(module, paths), unit, settings, data_dir.rstrip("/"), _systemd_commands(unit), settings.program

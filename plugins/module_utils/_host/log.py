@@ -53,25 +53,38 @@ def errors_in(lines: t.Sequence[str], now: float) -> list[str]:
     for number, entry in enumerate(entries):
         lower = entry.text.lower()
         is_cause = any(phrase in lower for phrase in CAUSES)
-        is_recent = number >= len(entries) - EXIT_LINES if entry.time is None else now - entry.time < RECENT_S
-        if is_recent and (entry.level in ("error", "fatal") or (entry.level == "warn" and is_cause)):
-            rank = 2 if is_cause else int(not any(phrase in lower for phrase in SYMPTOMS))
-            newest[re.sub(r"\d+", "", lower)] = (rank, number, entry.text[:MAX_QUOTE])
+        if entry.time is None:
+            is_recent = number >= len(entries) - EXIT_LINES
+        else:
+            is_recent = now - entry.time < RECENT_S
+        is_error = entry.level in ("error", "fatal") or (entry.level == "warn" and is_cause)
+        if not is_recent or not is_error:
+            continue
+        if is_cause:
+            rank = 2
+        elif any(phrase in lower for phrase in SYMPTOMS):
+            rank = 0
+        else:
+            rank = 1
+        newest[re.sub(r"\d+", "", lower)] = (rank, number, entry.text[:MAX_QUOTE])
     ranked = sorted(newest.values(), reverse=True)
-    return [text for rank, _number, text in ranked if rank or not ranked[0][0]][:MAX_ERRORS]
+    errors = [text for rank, _number, text in ranked if rank > 0]
+    symptoms = [text for rank, _number, text in ranked if rank == 0]
+    return (errors or symptoms)[:MAX_ERRORS]
 
 
 def _parse(text: str) -> Entry:
     """Parse an entry in the format `json` or `standard`, or a plain line."""
     with contextlib.suppress(ValueError, KeyError, TypeError):
-        found = dict(json.loads(text))
-        parts = (found.get(name) for name in ("@module", "@message", "error", "err"))
-        return Entry(
-            unix_time(found["@timestamp"]), str(found["@level"]), _one_line(": ".join(map(str, filter(None, parts))))
-        )
+        fields = dict(json.loads(text))
+        parts = (fields.get(name) for name in ("@module", "@message", "error", "err"))
+        message = ": ".join(str(part) for part in parts if part)
+        return Entry(unix_time(fields["@timestamp"]), str(fields["@level"]), _one_line(message))
     if match := STANDARD.fullmatch(text):
         moment, hours, minutes, level, message = match.groups()
-        return Entry(unix_time(f"{moment}{hours}:{minutes}" if hours else moment), level.lower(), _one_line(message))
+        if hours:
+            moment += f"{hours}:{minutes}"
+        return Entry(unix_time(moment), level.lower(), _one_line(message))
     return Entry(None, "error" if PLAIN_ERROR.match(text) else "", _one_line(text))
 
 

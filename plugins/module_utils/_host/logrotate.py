@@ -47,9 +47,7 @@ def path_of(paths: config.InstancePaths) -> str:
 
 
 def files_to_rotate(options: config.Options, paths: config.InstancePaths) -> list[str]:
-    """Return the server's audit logs, except those that logrotate knows already, because it rejects a second entry for
-    a file.
-    """
+    """Return the audit logs that logrotate does not know yet. It rejects a second entry for a file."""
     logs = {device.file for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory}
     taken = list(_other_patterns(path_of(paths)))
     return sorted(log for log in logs if not any(_matches(log, pattern) for pattern in taken))
@@ -60,15 +58,16 @@ def _matches(path: str, pattern: str) -> bool:
     return path.count("/") == pattern.count("/") and fnmatch.fnmatchcase(path, pattern)
 
 
-def _other_patterns(own: str) -> t.Iterator[str]:
+def _other_patterns(own_path: str) -> t.Iterator[str]:
     """Yield the log files that other logrotate files name.
 
     If instances share a log, the one that sorts first rotates it.
     """
     for path in (f"{os.path.dirname(DIRECTORY)}/logrotate.conf", *glob.glob(f"{DIRECTORY}/*")):
         text = text_of(path)
-        if path < own or not text.startswith(config.MANAGED):
-            for line in re.findall(r"""(?m)^[ \t]*["']?/[^{\n]*""", re.sub(r"(?ms)\{.*?(?:^|\s)\}", "", text)):
+        if path < own_path or not text.startswith(config.MANAGED):
+            without_bodies = re.sub(r"(?ms)\{.*?(?:^|\s)\}", "", text)
+            for line in re.findall(r"""(?m)^[ \t]*["']?/[^{\n]*""", without_bodies):
                 yield from ("".join(forms) for forms in re.findall(r""""([^"]*)"|'([^']*)'|(\S+)""", line))
 
 

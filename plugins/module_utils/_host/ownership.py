@@ -19,45 +19,45 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 
-ANY, CLUSTER, LEFT = "any", "cluster", "left"
+ANY = "any"
+CLUSTER = "cluster"
+LEFT = "left"
 REMOVAL_TIMEOUT_S = 20.0  # seconds for a server to learn that it was removed from its cluster
-HERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
+LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
-def kind_here(options: Options) -> Product:
-    """Return the product (holdfast, OpenBao or Vault) that is installed on this host for the cluster, or holdfast if
-    there is none.
+def installed_product(options: Options) -> Product:
+    """Return the product that is installed on this host for the cluster, or holdfast if there is none.
 
     It is read from the configuration files, because the inventory may no longer specify it.
     """
-    return next((kind for kind, cluster, _paths in _ours(options) if cluster == options["cluster_name"]), HOLDFAST)
+    for kind, cluster, _paths in _managed_servers(options):
+        if cluster == options["cluster_name"]:
+            return kind
+    return HOLDFAST
 
 
 def check_kind(options: Options, wanted: Product) -> None:
-    """Raise Refused if this host has a server of another product than `wanted` with the same cluster name or
-    configuration directory.
+    """Raise Refused if a server of another product has the same cluster name or configuration directory.
 
     One product cannot read another's data.
     """
-    own = InstancePaths.of(named(options, wanted), wanted)
-    for kind, cluster, paths in _ours(options):
-        if kind != wanted and (cluster == options["cluster_name"] or paths.config == own.config):
-            way = (
-                "leave out holdfast_release"
-                if kind == HOLDFAST
-                else f"set holdfast_release to a release of {kind.name}"
-            )
+    wanted_paths = InstancePaths.of(named(options, wanted), wanted)
+    for kind, cluster, paths in _managed_servers(options):
+        if kind != wanted and (cluster == options["cluster_name"] or paths.config == wanted_paths.config):
+            if kind == HOLDFAST:
+                advice = "leave out holdfast_release"
+            else:
+                advice = f"set holdfast_release to a release of {kind.name}"
             raise Refused(
                 f"this host has a server of {kind.name} in the cluster {cluster} ({paths.configuration}), and one of "
-                f"{wanted.name} cannot read its data: {way}, or remove that cluster first, with the playbook clean. "
+                f"{wanted.name} cannot read its data: {advice}, or remove that cluster first, with the playbook clean. "
                 "Nothing was changed"
             )
 
 
-def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
-    """Yield the product, cluster name and paths of each server that holdfast_node installed on this host under the
-    options' instance name.
-    """
+def _managed_servers(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
+    """Yield the product, cluster name and paths of each server that holdfast_node installed as this instance."""
     for kind in KINDS.values():
         paths = InstancePaths.of(named(options, kind), kind)
         text = text_of(paths.configuration)
@@ -74,12 +74,12 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
     """
     if only == ANY or not configuration:
         return ""
-    found = setting(configuration, "cluster_name")
-    if found != cluster:
-        return f"the server on this host belongs to the cluster {found}, not to {cluster}: it and its data stay"
-    ends = time.monotonic() + REMOVAL_TIMEOUT_S
+    cluster_name = setting(configuration, "cluster_name")
+    if cluster_name != cluster:
+        return f"the server on this host belongs to the cluster {cluster_name}, not to {cluster}: it and its data stay"
+    deadline = time.monotonic() + REMOVAL_TIMEOUT_S
     while only == LEFT and running and is_member(configuration):
-        if time.monotonic() >= ends:
+        if time.monotonic() >= deadline:
             return "the server on this host says that it is a member of its cluster: it and its data stay"
         time.sleep(0.5)
     return ""
@@ -87,8 +87,8 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
 
 def setting(configuration: str, name: str) -> str:
     """Return a string setting from a configuration that holdfast_node wrote, or "" if it is missing."""
-    found = re.search(rf'^\s*{name} = ("(?:[^"\\]|\\.)*")', configuration, re.MULTILINE)
-    return t.cast(str, json.loads(found.group(1))) if found else ""
+    match = re.search(rf'^\s*{name} = ("(?:[^"\\]|\\.)*")', configuration, re.MULTILINE)
+    return t.cast(str, json.loads(match.group(1))) if match else ""
 
 
 def is_member(configuration: str) -> bool:
@@ -99,7 +99,7 @@ def is_member(configuration: str) -> bool:
     Its certificate is not verified, because the request contains no secret.
     """
     host, port = endpoint(setting(configuration, "address"))
-    host = HERE.get(host, host)
+    host = LOOPBACK_FOR_WILDCARD.get(host, host)
     if setting(configuration, "tls_cert_file"):
         context = unverified_context()
         client: http.client.HTTPConnection = http.client.HTTPSConnection(host, port, timeout=5, context=context)
@@ -107,8 +107,8 @@ def is_member(configuration: str) -> bool:
         client = http.client.HTTPConnection(host, port, timeout=5)
     try:
         client.request("GET", "/v1/sys/seal-status")
-        about = json.loads(client.getresponse().read(65536))
-        return bool(about["initialized"]) and about.get("removed_from_cluster") is False
+        status = json.loads(client.getresponse().read(65536))
+        return bool(status["initialized"]) and status.get("removed_from_cluster") is False
     except (OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
         return False
     finally:

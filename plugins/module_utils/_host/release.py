@@ -68,58 +68,66 @@ def read(path: str, target: str = "") -> Release:
 
     Raises RaftError for an unusable file.
     """
-    found = None
+    release = None
+    products = {product.program: product for product in SOURCES}
     try:
         with open(path, "rb") as stream, open(target or os.devnull, "wb") as copy:
             for name, content in _contents(stream):
-                kind = next((kind for kind in SOURCES if kind.program == os.path.basename(name)), None)
-                head = content.read(PIECE) if kind and not found else b""
-                if kind and head[:4] == b"\x7fELF" and head[7] in LINUX:
-                    found = _read(path, kind, head, content, copy)
+                kind = products.get(os.path.basename(name))
+                if release or not kind:
+                    continue  # Read to the end, where the checksum is verified.
+                head = content.read(PIECE)
+                if head[:4] == b"\x7fELF" and head[7] in LINUX:
+                    release = _read(path, kind, head, content, copy)
     except DAMAGED as exc:
         if isinstance(exc, OSError) and exc.errno:
             raise RaftError(f"{path} cannot be read: {exc.strerror}") from None
         raise RaftError(f"{path} is damaged, or is not a release file ({exc}): fetch it again") from None
-    if found is None:
+    if release is None:
         raise RaftError(
             f"{path} holds no server for Linux: give a .tar.gz, .zip or .deb of OpenBao or Vault, or an archive of "
             "holdfast"
         )
-    return found
+    return release
 
 
 def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.IO[bytes]) -> Release:
     """Hash, copy and identify the binary whose first bytes are `head` and whose remainder is in `content`."""
-    named = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", os.path.basename(path))
-    if named is None:
+    version = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", os.path.basename(path))
+    if version is None:
         raise RaftError(
             f"the name of {path} does not say the version: rename the file to its original name, such as {EXAMPLE}"
         )
-    digest, missing, before, piece = hashlib.sha256(), {SOURCES[kind], named.group(1).encode()}, b"", head
+    digest = hashlib.sha256()
+    missing = {SOURCES[kind], version.group(1).encode()}
+    overlap = b""
+    piece = head
     while piece:
         digest.update(piece)
         copy.write(piece)
-        missing = {word for word in missing if word not in before + piece} if missing else missing
-        before, piece = piece[-64:], content.read(PIECE)
+        missing = {word for word in missing if word not in overlap + piece}
+        overlap = piece[-64:]
+        piece = content.read(PIECE)
     if missing:
         raise RaftError(
-            f"{path} holds a program {kind.program} that is not {kind.name} {named.group(1)}: give a release file "
+            f"{path} holds a program {kind.program} that is not {kind.name} {version.group(1)}: give a release file "
             f"under the name that it was published with, such as {EXAMPLE}"
         )
     number = int.from_bytes(head[18:20], "little" if head[5] == 1 else "big")
-    return Release(kind.name, "".join(named.groups()), PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
+    return Release(kind.name, "".join(version.groups()), PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
 
 
 class _Part:
     """A reader for the next `size` bytes of a file."""
 
     def __init__(self, stream: t.IO[bytes], size: int) -> None:
-        self._stream, self._left = stream, size
+        self._stream = stream
+        self._left = size
 
     def read(self, size: int = -1) -> bytes:
-        found = self._stream.read(self._left if size < 0 else min(size, self._left))
-        self._left -= len(found)
-        return found
+        data = self._stream.read(self._left if size < 0 else min(size, self._left))
+        self._left -= len(data)
+        return data
 
 
 def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:

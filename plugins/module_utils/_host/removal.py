@@ -28,19 +28,21 @@ def removable(directory: str) -> bool:
 
 def remove(directory: str) -> list[str]:
     """Remove as much of `directory` as possible, and return the paths that remain, each with the reason."""
-    faults: list[str] = []
+    failures: list[str] = []
     try:
-        place = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | (0 if _trusted(directory) else os.O_NOFOLLOW))
+        flags = os.O_RDONLY | os.O_DIRECTORY
+        if not _trusted(directory):
+            flags |= os.O_NOFOLLOW
+        descriptor = os.open(directory, flags)
     except OSError as exc:
-        return [
-            f"{directory} ({'a symbolic link that root does not own' if os.path.islink(directory) else exc.strerror})"
-        ]
+        reason = "a symbolic link that root does not own" if os.path.islink(directory) else exc.strerror
+        return [f"{directory} ({reason})"]
     try:
-        _empty(place, directory, faults)
+        _empty(descriptor, directory, failures)
     finally:
-        os.close(place)
+        os.close(descriptor)
     drop(directory)
-    return faults
+    return failures
 
 
 def drop(directory: str) -> bool:
@@ -66,38 +68,38 @@ def is_orphaned(directory: str, mode: int) -> bool:
     return False
 
 
-def _empty(place: int, path: str, faults: list[str]) -> None:
-    """Delete the contents of the open directory `place`, adding failures to `faults`.
+def _empty(descriptor: int, path: str, failures: list[str]) -> None:
+    """Delete the contents of the open directory `descriptor`, adding failures to `failures`.
 
     It uses file descriptors, so that the node's account, which other instances share, cannot redirect it with a
     symbolic link.
     """
-    for name in os.listdir(place):
+    for name in os.listdir(descriptor):
         if name == LOST_AND_FOUND:
             continue
-        inner = False
+        is_directory = False
         try:
-            inner = stat.S_ISDIR(os.stat(name, dir_fd=place, follow_symlinks=False).st_mode)
-            if inner:
-                below = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=place)
+            is_directory = stat.S_ISDIR(os.stat(name, dir_fd=descriptor, follow_symlinks=False).st_mode)
+            if is_directory:
+                child = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=descriptor)
                 try:
-                    _empty(below, f"{path}/{name}", faults)
+                    _empty(child, f"{path}/{name}", failures)
                 finally:
-                    os.close(below)
-                os.rmdir(name, dir_fd=place)
+                    os.close(child)
+                os.rmdir(name, dir_fd=descriptor)
             else:
-                os.unlink(name, dir_fd=place)
+                os.unlink(name, dir_fd=descriptor)
         except OSError as exc:
             # A mount point gives EBUSY, and its parent gives ENOTEMPTY.
-            if exc.errno not in (errno.ENOENT, errno.ENOTEMPTY) and not (inner and exc.errno == errno.EBUSY):
-                faults.append(f"{path}/{name} ({exc.strerror})")
+            if exc.errno not in (errno.ENOENT, errno.ENOTEMPTY) and not (is_directory and exc.errno == errno.EBUSY):
+                failures.append(f"{path}/{name} ({exc.strerror})")
 
 
 def _trusted(directory: str) -> bool:
-    """Return whether a symbolic link at `directory` is safe to follow, because only root or this user can have created
-    it.
-    """
-    link, parent, administrators = os.lstat(directory), os.lstat(os.path.dirname(directory)), (0, os.getuid())
+    """Return whether a link at `directory` is safe to follow, because only root or this user can have made it."""
+    link = os.lstat(directory)
+    parent = os.lstat(os.path.dirname(directory))
+    administrators = (0, os.getuid())
     anybody_writes = stat.S_ISDIR(parent.st_mode) and parent.st_mode & stat.S_IWOTH
     return link.st_uid in administrators or (parent.st_uid in administrators and not anybody_writes)
 
@@ -105,15 +107,15 @@ def _trusted(directory: str) -> bool:
 def _is_removable(path: str) -> bool:
     if os.path.basename(path) == LOST_AND_FOUND:
         return False
-    entries = os.listdir(path) if os.path.isdir(path) and not os.path.islink(path) else None
-    if entries is None:
+    if not os.path.isdir(path) or os.path.islink(path):
         return True
-    return any(_is_removable(f"{path}/{name}") for name in entries) or not (
-        entries or os.path.realpath(path) in _mounts()
-    )
+    entries = os.listdir(path)
+    if not entries:
+        return os.path.realpath(path) not in _mounts()
+    return any(_is_removable(f"{path}/{name}") for name in entries)
 
 
 def _mounts() -> set[str]:
     """Return all mount points, including bind mounts within one file system, which os.path.ismount misses."""
-    places = (line.split()[4] for line in text_of("/proc/self/mountinfo").splitlines())
-    return {re.sub(r"\\(\d{3})", lambda found: chr(int(found.group(1), 8)), place) for place in places}
+    paths = (line.split()[4] for line in text_of("/proc/self/mountinfo").splitlines())
+    return {re.sub(r"\\(\d{3})", lambda match: chr(int(match.group(1), 8)), path) for path in paths}

@@ -30,7 +30,8 @@ QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))
 def failure_lines(log: str) -> str:
     """Return the last log lines that may explain why a server exited, joined into one line."""
     lines = log.strip().splitlines()
-    return " | ".join(([line for line in lines if not line.startswith(QUIET)] or lines)[-LINES:])
+    important_lines = [line for line in lines if not line.startswith(QUIET)] or lines
+    return " | ".join(important_lines[-LINES:])
 
 
 class Start(t.NamedTuple):
@@ -67,9 +68,7 @@ class Service(t.Protocol):
 
     @property
     def altered(self) -> bool:
-        """Return whether the administrator has customised the service, so that its access to files cannot be
-        predicted.
-        """
+        """Return whether the administrator has customised the service, which makes its file access unpredictable."""
 
     def running(self) -> str | None:
         """Return the configuration hash that the server was started with, or None if it is not running."""
@@ -111,10 +110,9 @@ class Systemd:
         if status and not patient:
             reason = " ".join((error or output).split())
             lines = failure_lines(self.recent_log()) if arguments[0] in ("restart", "start") else ""
-            raise RaftError(
-                f"systemctl {' '.join(arguments)} failed: "
-                f"{reason}{f'. The last lines of its log: {lines}' if lines else ''}"
-            )
+            if lines:
+                reason += f". The last lines of its log: {lines}"
+            raise RaftError(f"systemctl {' '.join(arguments)} failed: {reason}")
         return str(output)
 
     def _show(self) -> dict[str, str]:
@@ -138,8 +136,10 @@ class Systemd:
 
         The directory is checked too, because systemd lists none for a missing unit.
         """
-        own = f"/{self._paths.kind.word}"
-        return own in self._show().get("DropInPaths", own) or bool(glob.glob(f"{self._paths.unit_file}.d/*.conf"))
+        drop_ins = self._show().get("DropInPaths")
+        if drop_ins is None or f"/{self._paths.kind.word}" in drop_ins:
+            return True
+        return bool(glob.glob(f"{self._paths.unit_file}.d/*.conf"))
 
     def running(self) -> str | None:
         """Return the running configuration's hash, or None.
@@ -152,8 +152,8 @@ class Systemd:
         try:
             return hash_of_process(self.pid)
         except PermissionError:  # even root may be denied in a container, so ask systemd
-            found = re.search(r"\bHOLDFAST_CONFIG_HASH=([\w-]+)", state.get("Environment", ""))
-            return found.group(1) if found else ""
+            match = re.search(r"\bHOLDFAST_CONFIG_HASH=([\w-]+)", state.get("Environment", ""))
+            return match.group(1) if match else ""
 
     def settled(self) -> bool:
         return self._show().get("UnitFileState") == "enabled" and self._show().get("NeedDaemonReload") == "no"
@@ -164,14 +164,14 @@ class Systemd:
         A new unit that fails is stopped and not enabled. Otherwise systemd would retry it, and it could take another
         program's port.
         """
-        known = self._show().get("UnitFileState") == "enabled"
-        # in a restart loop with the old files; a healthy server must not be restarted
-        trying = self.pid and self.running() is None
+        was_enabled = self._show().get("UnitFileState") == "enabled"
+        # A unit in a restart loop still uses the old files. A healthy server must not be restarted.
+        in_restart_loop = self.pid and self.running() is None
         self._call("daemon-reload")
         try:
-            self._call("restart" if trying else "start", self._paths.unit)
+            self._call("restart" if in_restart_loop else "start", self._paths.unit)
         except RaftError as exc:
-            if known:
+            if was_enabled:
                 raise
             self._call("stop", self._paths.unit, patient=True)
             raise RaftError(
@@ -225,23 +225,31 @@ class Process:
             raise RaftError(" ".join((error or output).split()))
         return t.cast("dict[str, t.Any]", json.loads(output))
 
-    def _surroundings(self, start: Start) -> list[str]:
-        environment = ["--environment", self._paths.environment] if start.has_environment else []
-        return ["--run", self._paths.run, *environment, *(["--user", start.account] if start.account else [])]
+    def _common_arguments(self, start: Start) -> list[str]:
+        arguments = ["--run", self._paths.run]
+        if start.has_environment:
+            arguments += ["--environment", self._paths.environment]
+        if start.account:
+            arguments += ["--user", start.account]
+        return arguments
 
     def check(self, start: Start) -> None:
         """Validate the configuration with the version that will run, under the node's account.
 
         Raises RaftError with its output.
         """
-        self._call(start.home, "check", *self._surroundings(start), "--", *check(self._paths, start.home))
+        self._call(start.home, "check", *self._common_arguments(start), "--", *check(self._paths, start.home))
 
     @property
     def pid(self) -> int:
         """Return the server's PID, or 0. This includes a server that is still exiting after its supervisor has gone."""
-        found = re.search(r'"pid": (\d+)', text_of(f"{self._paths.run}/state.json"))
-        words = text_of(f"/proc/{found.group(1)}/cmdline").split("\0") if found else []
-        return int(found.group(1)) if found and f"-config={self._paths.configuration}" in words else 0
+        match = re.search(r'"pid": (\d+)', text_of(f"{self._paths.run}/state.json"))
+        if not match:
+            return 0
+        arguments = text_of(f"/proc/{match[1]}/cmdline").split("\0")
+        if f"-config={self._paths.configuration}" not in arguments:
+            return 0
+        return int(match[1])
 
     def running(self) -> str | None:
         try:
@@ -255,8 +263,10 @@ class Process:
         return True
 
     def start(self, start: Start) -> None:
-        further = ["--log", self._paths.log_file, "--hash", start.digest, "--listen", start.listen, "--"]
-        self._call(start.home, "start", *self._surroundings(start), *further, *command(self._paths, start.home))
+        start_options = ["--log", self._paths.log_file, "--hash", start.digest, "--listen", start.listen, "--"]
+        self._call(
+            start.home, "start", *self._common_arguments(start), *start_options, *command(self._paths, start.home)
+        )
 
     def restart(self, start: Start) -> None:
         self.stop()

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import dataclasses
-import glob
 import os
 import re
 import shlex
@@ -15,7 +14,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import configuration_files_in, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
 
@@ -58,24 +57,26 @@ class Settings:
         return cls(program, tuple(files), environment, tuple(items), tuple(errors))
 
     @classmethod
-    def of_unit(cls, shown: str) -> Settings:
-        """Read the settings of a systemd unit. `shown` is the output of `systemctl show` for UNIT_PROPERTIES."""
-        words = shlex.split(" ".join(re.findall(r"(?m)^Environment=(.*)", shown)))
-        environment = {
-            **dict(word.partition("=")[::2] for word in words),
-            **read_environment(re.findall(r"(?m)^EnvironmentFiles=(.+) \(ignore_errors", shown)),
-        }
-        command = re.sub(r"(?m)^Environment.*", "", shown)
-        command = re.sub(r"\$(?:\{(\w+)\}|(\w+))", lambda found: environment.get(found[1] or found[2], ""), command)
+    def of_unit(cls, properties: str) -> Settings:
+        """Read the settings of a systemd unit. `properties` is the output of `systemctl show` for UNIT_PROPERTIES."""
+        words = shlex.split(" ".join(re.findall(r"(?m)^Environment=(.*)", properties)))
+        environment = {}
+        for word in words:
+            name, _sign, value = word.partition("=")
+            environment[name] = value
+        environment_files = re.findall(r"(?m)^EnvironmentFiles=(.+) \(ignore_errors", properties)
+        environment.update(read_environment(environment_files))
+        command = re.sub(r"(?m)^Environment.*", "", properties)
+        command = re.sub(r"\$(?:\{(\w+)\}|(\w+))", lambda match: environment.get(match[1] or match[2], ""), command)
         program = "".join(re.findall(r"\bpath=(\S+)", command)[:1])
         return cls.of_files(program, _configuration_files(command), environment)
 
     def variable(self, name: str) -> str:
         """Return the value of BAO_`name` or else of VAULT_`name`, or "". Vault knows only the latter."""
-        prefixes = (
-            ("VAULT_",) if os.path.basename(os.path.realpath(self.program)) == VAULT.program else ("BAO_", "VAULT_")
-        )
-        return next((self.environment[prefix + name] for prefix in prefixes if prefix + name in self.environment), "")
+        is_vault = os.path.basename(os.path.realpath(self.program)) == VAULT.program
+        if not is_vault and f"BAO_{name}" in self.environment:
+            return self.environment[f"BAO_{name}"]
+        return self.environment.get(f"VAULT_{name}", "")
 
     def _override(self, name: str) -> str:
         return self.variable(VARIABLES[name]) if name in VARIABLES else ""
@@ -86,55 +87,64 @@ class Settings:
 
     def blocks(self, *names: str) -> list[Block]:
         """Return the top-level blocks with these names. The type is a label, or the name of a nested block."""
-        found = []
-        for item in (item for item in self.items if item.name in names):
-            for kind, body in (
-                [(item.labels[0], item.body)] if item.labels else [(inner.name, inner.body) for inner in item.body]
-            ):
-                found.append(
-                    Block(
-                        kind.lower(), {inner.name: hcl.value_of(body, inner.name) for inner in body if not inner.body}
-                    )
-                )
-        return found
+        blocks = []
+        for item in self.items:
+            if item.name not in names:
+                continue
+            if item.labels:
+                blocks.append(_block(item.labels[0], item.body))
+            else:
+                blocks += [_block(inner.name, inner.body) for inner in item.body]
+        return blocks
 
     def raft(self, name: str) -> str:
         """Return a setting of the Raft storage, or "" if it has none or the server does not use Raft."""
-        found = [
-            block for block in self.blocks("storage", "backend", "ha_storage", "ha_backend") if block.kind == "raft"
-        ]
-        return self._override(name) or found[-1].values.get(name, "") if found else ""
+        for block in reversed(self.blocks("storage", "backend", "ha_storage", "ha_backend")):
+            if block.kind == "raft":
+                return self._override(name) or block.values.get(name, "")
+        return ""
 
     @property
     def certificate_file(self) -> str:
         """Return the certificate file of the first TLS listener, or ""."""
-        return next(filter(None, (block.values.get("tls_cert_file") for block in self.blocks("listener"))), "")
+        for listener in self.blocks("listener"):
+            if path := listener.values.get("tls_cert_file"):
+                return path
+        return ""
 
     @property
     def has_auto_unseal(self) -> bool:
         """Return whether the server has a seal, other than Shamir, that is not disabled."""
-        enabled = [block.kind for block in self.blocks("seal") if not is_disabled(block.values.get("disabled"))]
-        return bool(set([self.variable("SEAL_TYPE")] if self.variable("SEAL_TYPE") else enabled) - {"shamir"})
+        if seal_type := self.variable("SEAL_TYPE"):
+            return seal_type != "shamir"
+        enabled = [block for block in self.blocks("seal") if not is_disabled(block.values.get("disabled"))]
+        return any(block.kind != "shamir" for block in enabled)
 
     @property
     def initializes_itself(self) -> bool:
-        """Return whether the server founds a new cluster when it starts without data, as OpenBao does with an
-        `initialize` block.
-        """
+        """Return whether the server founds a cluster when it starts empty, as OpenBao's `initialize` block asks."""
         return any(item.name == "initialize" for item in self.items)
+
+
+def _block(kind: str, body: t.Sequence[hcl.Item]) -> Block:
+    values = {item.name: hcl.value_of(body, item.name) for item in body if not item.body}
+    return Block(kind.lower(), values)
 
 
 def read_environment(files: t.Iterable[str]) -> dict[str, str]:
     """Return the variables in environment files, as systemd reads them."""
-    found = {}
-    for name, value in re.findall(
-        r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)\s*$", "\n".join(hcl.normalized(text_of(file)) for file in files)
-    ):
-        quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
-        found[name] = (
-            value if not quoted else value[1:-1] if value[0] == "'" else re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
-        )
-    return found
+    text = "\n".join(hcl.normalized(text_of(file)) for file in files)
+    assignments = re.findall(r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)\s*$", text)
+    return {name: _unquoted(value) for name, value in assignments}
+
+
+def _unquoted(value: str) -> str:
+    is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
+    if not is_quoted:
+        return value
+    if value[0] == "'":
+        return value[1:-1]
+    return re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
 
 
 def _configuration_files(command: str) -> list[str]:
@@ -144,6 +154,8 @@ def _configuration_files(command: str) -> list[str]:
     """
     files: list[str] = []
     for path in dict.fromkeys(re.findall(r"\s--?config[= ](\S+)", command)):
-        inside = sorted(file for ending in ("hcl", "json") for file in glob.glob(f"{glob.escape(path)}/*.{ending}"))
-        files += inside if os.path.isdir(path) else [path]
+        if os.path.isdir(path):
+            files += configuration_files_in(path)
+        else:
+            files.append(path)
     return files

@@ -2,9 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Checks of added blocks for faults that a server finds only at its start, and not when it validates its
-configuration.
-"""
+"""Checks of added blocks for errors that a server finds at its start, but not when it validates its configuration."""
 
 from __future__ import annotations
 
@@ -31,20 +29,21 @@ def startup_error(options: config.Options, paths: config.InstancePaths, pid: int
     """
     items = [item for item in config.added_items(options) if item.labels]
     listeners = [item.body for item in items if (item.name, item.labels) == ("listener", ("tcp",))]
-    faults = [
+    errors = [
         *_tls_errors(listeners, paths),
         *_address_errors(listeners, config.Addresses.of(options), pid, text_of(paths.configuration)),
     ]
-    if paths.kind != HOLDFAST and any(
-        item.name == "service_registration" and item.labels[0] not in REGISTRATIONS for item in items
-    ):
-        faults.append(f"the type of service_registration must be {' or '.join(REGISTRATIONS)}")
-    return f"holdfast_node_settings or holdfast_node_hcl: {faults[0]}" if faults else ""
+    registrations = {item.labels[0] for item in items if item.name == "service_registration"}
+    if paths.kind != HOLDFAST and not registrations.issubset(REGISTRATIONS):
+        errors.append(f"the type of service_registration must be {' or '.join(REGISTRATIONS)}")
+    return f"holdfast_node_settings or holdfast_node_hcl: {errors[0]}" if errors else ""
 
 
 def _tls_errors(listeners: t.Iterable[t.Sequence[hcl.Item]], paths: config.InstancePaths) -> t.Iterator[str]:
     for body in listeners:
-        for name in () if hcl.is_true(body, "tls_disable") else TLS_FILES:
+        if hcl.is_true(body, "tls_disable"):
+            continue
+        for name in TLS_FILES:
             path = hcl.value_of(body, name)
             if path not in (paths.certificate, paths.key) and not os.path.isfile(path):
                 yield (
@@ -54,23 +53,24 @@ def _tls_errors(listeners: t.Iterable[t.Sequence[hcl.Item]], paths: config.Insta
 
 
 def _address_errors(
-    listeners: t.Iterable[t.Sequence[hcl.Item]], own: config.Addresses, pid: int, current: str
+    listeners: t.Iterable[t.Sequence[hcl.Item]], addresses: config.Addresses, pid: int, current: str
 ) -> t.Iterator[str]:
     """Yield an error for each listener that cannot use its address.
 
     `current` is the configuration that the server runs with.
     """
-    taken = [endpoint(own.listen), endpoint(own.cluster_listen)]
+    taken = [endpoint(addresses.listen), endpoint(addresses.cluster_listen)]
     for body in listeners:
         address = hcl.value_of(body, "address") or DEFAULT_ADDRESS
         if "{{" in address:  # The server resolves this template itself.
             continue
-        wanted, known = endpoint(address), pid and f'"{address}"' in current
+        wanted = endpoint(address)
+        already_listens = pid and f'"{address}"' in current
         if any(overlap(wanted, other) for other in taken):
             yield "an added listener has a port that the server uses already: choose another port"
-        elif not known and (holder := holder_of(address, pid, current)):
+        elif not already_listens and (holder := holder_of(address, pid, current)):
             yield f"the port of an added listener is held by {holder}: stop that process, or choose another port"
-        elif not known and not _is_local(wanted[0]):
+        elif not already_listens and not _is_local(wanted[0]):
             yield (
                 "the address of an added listener does not belong to this host: use 0.0.0.0, or the host's own address"
             )

@@ -27,12 +27,13 @@ class Writer(t.NamedTuple):
     @classmethod
     def of_process(cls, pid: int) -> Writer | None:
         """Return the account of a process, or None if it has ended."""
-        found = dict(re.findall(r"(?m)^(Uid|Gid|Groups):(.*)$", text_of(f"/proc/{pid}/status")))
-        if not found:
+        fields = dict(re.findall(r"(?m)^(Uid|Gid|Groups):(.*)$", text_of(f"/proc/{pid}/status")))
+        if not fields:
             return None
-        return cls(
-            int(found["Uid"].split()[-1]), int(found["Gid"].split()[-1]), list(map(int, found["Groups"].split())), pid
-        )
+        uid = int(fields["Uid"].split()[-1])
+        gid = int(fields["Gid"].split()[-1])
+        groups = [int(group) for group in fields["Groups"].split()]
+        return cls(uid, gid, groups, pid)
 
     def error(self, file: str) -> str:
         """Return the operating system's reason why this account cannot use `file` as its log, or ""."""
@@ -81,5 +82,5 @@ def _write(file: str) -> None:
 def is_read_only(path: str, mountinfo: str) -> bool:
     """Return whether `path` is on a read-only mount, according to the text of /proc/PID/mountinfo."""
     mounts = {fields[4].rstrip("/"): fields[5].split(",") for fields in map(str.split, mountinfo.splitlines())}
-    above = [place for place in mounts if f"{path}/".startswith(f"{place}/")]
-    return bool(above) and "ro" in mounts[max(above, key=len)]
+    enclosing = [mount_point for mount_point in mounts if f"{path}/".startswith(f"{mount_point}/")]
+    return bool(enclosing) and "ro" in mounts[max(enclosing, key=len)]

@@ -11,7 +11,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import kind_here
+from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import installed_product
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import PROCESSORS, read
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
@@ -182,7 +182,7 @@ def test_the_installed_product_is_detected_for_removal(
     (tmp_path / "default").mkdir()
     for word, name in there.items():
         (tmp_path / "default" / f"{word}.hcl").write_text(f'{files.MANAGED}\ncluster_name = "{name}"\n')
-    assert kind_here(options(config_dir=str(tmp_path), cluster_name=cluster)) == KINDS[found]
+    assert installed_product(options(config_dir=str(tmp_path), cluster_name=cluster)) == KINDS[found]
 
 
 DEFAULT_TELEMETRY = 'telemetry = { "disable_hostname" = true, "prometheus_retention_time" = "24h", }'

@@ -114,7 +114,7 @@ def test_resources_of_other_software_are_reported(
         (tmp_path / name).write_text(f'  path = "{data}"\n')
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
     (tmp_path / file).write_text(text.replace("{place}", str(tmp_path)))
-    found = neighbours.others(places, str(tmp_path / "unit"))
+    found = neighbours.ownership_error(places, str(tmp_path / "unit"))
     assert says in found.replace("(", ".").replace(")", ".") if says else not found
 
 
@@ -134,9 +134,9 @@ def test_an_existing_server_is_looked_for_only_in_its_own_directories(
 ) -> None:
     pathlib.Path(places.configuration).touch()
     (tmp_path / "lib" / "vault.db").touch()
-    assert neighbours.others(places, "") == ""
+    assert neighbours.ownership_error(places, "") == ""
     (tmp_path / "lib" / "data" / "vault.db").touch()
-    assert "data has the data of another product" in neighbours.others(places, "")
+    assert "data has the data of another product" in neighbours.ownership_error(places, "")
 
 
 @pytest.mark.parametrize(("state", "last"), [("", "stop holdfast"), ("disabled", "stop holdfast"), ("enabled", "")])
