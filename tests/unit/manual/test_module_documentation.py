@@ -37,7 +37,8 @@ def without_sample(returns: dict[str, t.Any], place: str = "") -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("name", MODULES)
+# No task calls api_action. It is the page that Ansible requires for the shared action plugin.
+@pytest.mark.parametrize("name", [name for name in MODULES if name != "api_action"])
 def test_a_module_is_documented(name: str) -> None:
     found = documented()[PREFIX + name]
     assert found["doc"]["seealso"]
