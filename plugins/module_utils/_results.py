@@ -65,6 +65,7 @@ class MemberStatus(t.TypedDict):
 
 
 class _OptionalInfo(TaskResult, total=False):
+    unchecked: str
     stored_keys: dict[str, t.Any]
 
 
@@ -168,4 +169,4 @@ class HostInfo(TaskResult, total=False):
     certificate: str
     log: list[str]
     errors: list[str]
-    commands: dict[str, str]
+    commands: t.Mapping[str, str]

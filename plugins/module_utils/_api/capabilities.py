@@ -11,7 +11,8 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
 
-UPDATE, DELETE = ("update",), ("delete",)
+UPDATE = ("update",)
+DELETE = ("delete",)
 SUDO = ("update", "sudo")  # for endpoints that need a privileged token
 PATHS_PER_REQUEST = 500  # By default, OpenBao accepts 1,000 strings in a request.
 
@@ -24,16 +25,20 @@ def check(client: Client, needs: Needs) -> bool:
     Returns False if the token may not query its own capabilities (the `default` policy allows that), and True
     otherwise.
     """
-    paths, found = list(needs), dict[str, t.Any]()
+    paths = list(needs)
+    granted_by_path: dict[str, t.Any] = {}
     try:
         for first in range(0, len(paths), PATHS_PER_REQUEST):
-            found.update(client.put("sys/capabilities-self", {"paths": paths[first : first + PATHS_PER_REQUEST]}).data)
+            batch = paths[first : first + PATHS_PER_REQUEST]
+            granted_by_path.update(client.put("sys/capabilities-self", {"paths": batch}).data)
     except Forbidden:
         return False
     for path, wanted in needs.items():
-        has = set(found.get(path) or ())
-        missing = [] if "root" in has else [capability for capability in wanted if capability not in has]
+        granted = set(granted_by_path.get(path) or ())
+        if "root" in granted:
+            continue
+        missing = [capability for capability in wanted if capability not in granted]
         if missing:
-            allows = f"no policy of this token allows to {' and '.join(missing)} {path}"
-            raise Forbidden(f"permission denied: {allows}", 403, client.url)
+            reason = f"no policy of this token allows to {' and '.join(missing)} {path}"
+            raise Forbidden(f"permission denied: {reason}", 403, client.url)
     return True

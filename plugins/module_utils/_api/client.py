@@ -44,6 +44,13 @@ CHUNK = 1 << 16
 REDIRECTS = (301, 302, 307, 308)
 TOO_MANY_REQUESTS = 429  # rate-limited, except on sys/health, where it means a standby
 RATE_LIMIT_TIMEOUT_S = 60.0  # default number of seconds for which rate-limited requests are retried
+CERTIFICATE_ERRORS = (
+    "certificate required",
+    "certificate verify failed",
+    "bad certificate",
+    "unknown ca",
+    "certificate unknown",
+)
 CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
 
 
@@ -90,9 +97,12 @@ class Settings:
 
         Plain HTTP is allowed if the user supplied this address, or supplied only HTTP addresses.
         """
-        if not _is_plain(url) or (self.given and all(map(_is_plain, self.given))):
+        if not _is_plain(url):
             return False
-        return not any(f"{url}/".lower().startswith(f"{address.rstrip('/')}/".lower()) for address in self.given)
+        if self.given and all(_is_plain(address) for address in self.given):
+            return False
+        allowed_prefixes = tuple(address.rstrip("/").lower() + "/" for address in self.given)
+        return not f"{url}/".lower().startswith(allowed_prefixes)
 
     def reading(self, url: str) -> Settings:
         """Return the connection settings for a request to `url` that needs no token.
@@ -133,7 +143,8 @@ def check_address(url: str, what: str = "") -> None:
             "and use a token"
         )
     if not usable or " " in url:
-        raise Unreachable(f"{what}{': ' if what else ''}{url!r} is not an API address; it looks like https://host:8200")
+        prefix = f"{what}: " if what else ""
+        raise Unreachable(f"{prefix}{url!r} is not an API address; it looks like https://host:8200")
 
 
 class Client:
@@ -154,10 +165,15 @@ class Client:
         if recent is None:
             return self._json("GET", path, None, ok)
         key = (self._session, path, self.settings.token, self.settings.namespace, *ok)
-        known = recent.get(key)
-        if not known or time.monotonic() - known[0] > RECENT_S:
-            known = recent[key] = time.monotonic(), self._json("GET", path, None, ok)
-        return known[1]
+        cached = recent.get(key)
+        now = time.monotonic()
+        if cached:
+            read_at, response = cached
+            if now - read_at <= RECENT_S:
+                return response
+        response = self._json("GET", path, None, ok)
+        recent[key] = (now, response)
+        return response
 
     def put(self, path: str, body: t.Mapping[str, t.Any], timeout: float | None = None) -> Response:
         return self._json("PUT", path, body, (200, 204), timeout)
@@ -166,9 +182,7 @@ class Client:
         return self._json("DELETE", path, body, (200, 204), timeout)
 
     def put_raw(self, path: str, body: t.Mapping[str, t.Any]) -> bytes:
-        """Send a PUT and return the response body unparsed, so that the caller can save it before doing anything
-        else.
-        """
+        """Send a PUT and return the body unparsed, so that the caller can save it before doing anything else."""
         with self._send("PUT", path, json.dumps(body).encode()) as response:
             content = _read(response)
             if response.status_code != 200:
@@ -182,12 +196,13 @@ class Client:
         not record the download as a backup.
         """
         length = 0
-        headers = {
-            "Accept-Encoding": "identity",
-            **({"Range": f"bytes=0-{PARTIAL_DOWNLOAD_BYTES - 1}"} if only_start else {}),
-        }
+        headers = {"Accept-Encoding": "identity"}
+        ok = [200]
+        if only_start:
+            headers["Range"] = f"bytes=0-{PARTIAL_DOWNLOAD_BYTES - 1}"
+            ok.append(206)
         with self._send("GET", path, None, headers) as response:
-            if response.status_code not in ((200, 206) if only_start else (200,)):
+            if response.status_code not in ok:
                 raise error_of(response.status_code, self._where(path), _read(response))
             with _transport_errors(self._where(path)):
                 for chunk in response.iter_content(CHUNK):
@@ -231,14 +246,15 @@ class Client:
         """
         if method != "GET" and self.settings.recent:
             self.settings.recent.clear()
-        url, said = self._where(path), "the servers report the address"
+        url = self._where(path)
+        url_origin = "the servers report the address"
         start = None if body is None or isinstance(body, bytes) else body.tell()
         hops = 0
         while hops <= MAX_REDIRECTS:
             if self.settings.refuses(url):
                 raise Unreachable(
-                    f"{said} {url}: a token is never sent over plain http to an address that you did not give; check "
-                    "api_addr of the servers"
+                    f"{url_origin} {url}: a token is never sent over plain http to an address that you did not give; "
+                    "check api_addr of the servers"
                 )
             with _transport_errors(url, has_ca=bool(self.settings.ca_cert or self.settings.ca_path)):
                 response = self._session.request(
@@ -255,7 +271,8 @@ class Client:
             if limited and time.monotonic() + pause < self.settings.deadline:
                 time.sleep(pause)
             elif response.status_code in REDIRECTS and "Location" in response.headers:
-                said, url = f"{url} redirects to", urljoin(url, response.headers["Location"])
+                url_origin = f"{url} redirects to"
+                url = urljoin(url, response.headers["Location"])
                 hops += 1
             else:
                 return response
@@ -275,7 +292,8 @@ class BulkConnection:
     """
 
     def __init__(self, url: str, settings: Settings) -> None:
-        self._url, self._settings = urlsplit(url), settings
+        self._url = urlsplit(url)
+        self._settings = settings
         self._usable = not (settings.use_proxy or settings.refuses(url))
         self._open: http.client.HTTPConnection | None = None
 
@@ -297,8 +315,11 @@ class BulkConnection:
         self._open = None
 
     def _connect(self) -> http.client.HTTPConnection:
-        settings, secure = self._settings, self._url.scheme == "https"
-        host, port = self._url.hostname or "", self._url.port or (443 if secure else 80)
+        settings = self._settings
+        secure = self._url.scheme == "https"
+        default_port = 443 if secure else 80
+        host = self._url.hostname or ""
+        port = self._url.port or default_port
         connection = http.client.HTTPConnection(host, port)
         connection.auto_open = 0  # It would reconnect without TLS.
         stream = socket.create_connection((host, port), settings.timeout)
@@ -311,9 +332,11 @@ class BulkConnection:
         return connection
 
 
-def _pause(asked: str) -> float:
-    """Return the seconds to wait after a rate-limited request. `asked` is the Retry-After header."""
-    return min(max(float(asked), 0.1), 3600.0) if asked.isdecimal() else 1.0
+def _pause(retry_after: str) -> float:
+    """Return the seconds to wait after a rate-limited request, from its Retry-After header."""
+    if not retry_after.isdecimal():
+        return 1.0
+    return min(max(float(retry_after), 0.1), 3600.0)
 
 
 def _headers(settings: Settings) -> dict[str, str]:
@@ -332,11 +355,14 @@ def _context(settings: Settings) -> ssl.SSLContext:
     """
     from urllib3.util.ssl_ import create_urllib3_context  # pylint: disable=import-outside-toplevel
 
-    files = ("ca_cert", "ca_path", "client_cert", "client_key")
-    _tls.check_files(**{name: getattr(settings, name) for name in files})
-    context: ssl.SSLContext = create_urllib3_context(
-        cert_reqs=ssl.CERT_REQUIRED if settings.validate_certs else ssl.CERT_NONE
+    _tls.check_files(
+        ca_cert=settings.ca_cert,
+        ca_path=settings.ca_path,
+        client_cert=settings.client_cert,
+        client_key=settings.client_key,
     )
+    verify_mode = ssl.CERT_REQUIRED if settings.validate_certs else ssl.CERT_NONE
+    context: ssl.SSLContext = create_urllib3_context(cert_reqs=verify_mode)
     if settings.validate_certs:
         context.verify_flags |= _tls.PARTIAL_CHAIN
         # From Python 3.13 on, urllib3 would refuse certificates that Go accepts, such as those of a CA without a key
@@ -379,8 +405,10 @@ def _session(settings: Settings) -> t.Any:
             super().init_poolmanager(*args, **{**kwargs, **self._tls()})
 
         def proxy_manager_for(self, proxy: str, **kwargs: t.Any) -> t.Any:
-            own = {"proxy_ssl_context": context} if proxy.lower().startswith("https:") else {}
-            return super().proxy_manager_for(proxy, **{**kwargs, **own, **self._tls()})
+            if proxy.lower().startswith("https:"):
+                kwargs["proxy_ssl_context"] = context
+            kwargs.update(self._tls())
+            return super().proxy_manager_for(proxy, **kwargs)
 
         def send(self, request: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
             return super().send(request, *args, **{**kwargs, "verify": settings.validate_certs, "cert": None})
@@ -388,19 +416,18 @@ def _session(settings: Settings) -> t.Any:
         def get_connection_with_tls_context(
             self, request: t.Any, verify: t.Any, proxies: t.Any = None, cert: t.Any = None
         ) -> t.Any:
-            """Pass `verify=None` instead of True, for which requests 2.32.2 would replace our TLS context with its
-            own.
-            """
-            return super().get_connection_with_tls_context(
-                request, t.cast(t.Any, None if verify else False), proxies, cert
-            )
+            """Pass `verify=None` instead of True, for which requests 2.32.2 would use its own TLS context."""
+            verify = None if verify else False
+            return super().get_connection_with_tls_context(request, verify, proxies, cert)
 
         def cert_verify(self, *args: t.Any, **kwargs: t.Any) -> None:
             """Do nothing, so that requests does not add its bundled CAs."""
 
         def _tls(self) -> dict[str, t.Any]:
             name = settings.tls_server_name
-            return {"ssl_context": context, **({"server_hostname": name, "assert_hostname": name} if name else {})}
+            if not name:
+                return {"ssl_context": context}
+            return {"ssl_context": context, "server_hostname": name, "assert_hostname": name}
 
     session = requests.Session()
     session.trust_env = settings.use_proxy
@@ -422,9 +449,8 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
         reason = _reason(exc)
         if not has_ca and "certificate verify failed" in reason:
             reason += "; name the file of the server's CA with ca_cert (in the playbooks: holdfast_ca_cert)"
-        raise (Untrusted if _is_certificate_error(reason) else Unreachable)(
-            f"no TLS connection to {url}: {reason}", url=url
-        ) from exc
+        error_class = Untrusted if _is_certificate_error(reason) else Unreachable
+        raise error_class(f"no TLS connection to {url}: {reason}", url=url) from exc
     except requests.exceptions.ConnectTimeout:
         raise Unreachable(f"no connection to {url}: timed out", url=url) from None
     except requests.exceptions.ReadTimeout:
@@ -448,35 +474,34 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
 def _is_certificate_error(reason: str) -> bool:
     """Return whether OpenSSL's error means that a certificate was rejected or missing, by either side."""
     # "doesn't match" is how urllib3 rejects a certificate that lacks `tls_server_name`.
-    return "doesn't match" in reason or any(
-        word in reason.lower().replace("_", " ")
-        for word in (
-            "certificate required",
-            "certificate verify failed",
-            "bad certificate",
-            "unknown ca",
-            "certificate unknown",
-        )
-    )
+    if "doesn't match" in reason:
+        return True
+    text = reason.lower().replace("_", " ")
+    return any(phrase in text for phrase in CERTIFICATE_ERRORS)
 
 
 def _reason(exc: BaseException) -> str:
     """Return the message of the innermost exception, without the object addresses that urllib3 includes."""
-    seen: BaseException = exc
+    innermost: BaseException = exc
     for _depth in range(8):
-        inner = getattr(seen, "reason", None)
-        if not isinstance(inner, BaseException):
-            inner = next((arg for arg in seen.args if isinstance(arg, BaseException)), None)
-        if inner is None:
-            inner = seen.__cause__ if not seen.args else None
+        inner = _wrapped_error(innermost)
         if inner is None:
             break
-        seen = inner
-    verify = getattr(seen, "verify_message", "")
-    text = getattr(seen, "strerror", None) or str(seen.args[-1] if seen.args else seen)
+        innermost = inner
+    verify = getattr(innermost, "verify_message", "")
+    message = innermost.args[-1] if innermost.args else innermost
+    text = getattr(innermost, "strerror", None) or str(message)
     # "HTTPSConnection(host='...'): Failed to establish ...: [Errno 111] ..."
     text = re.sub(r"^.*\[Errno -?\d+\] ", "", text)
     return f"{text} ({verify})" if verify and verify not in text else text
+
+
+def _wrapped_error(exc: BaseException) -> BaseException | None:
+    """Return the exception that requests or urllib3 has wrapped in `exc`, or None."""
+    for candidate in (getattr(exc, "reason", None), *exc.args):
+        if isinstance(candidate, BaseException):
+            return candidate
+    return None if exc.args else exc.__cause__
 
 
 def _read(response: t.Any) -> bytes:
@@ -515,11 +540,15 @@ def _decode(content: bytes) -> dict[str, t.Any] | None:
 
 
 def error_of(status: int, where: str, content: bytes) -> ApiError:
-    errors = [_plain(str(error)) for error in (_decode(content) or {}).get("errors") or []]
-    text = "; ".join(errors) or (
-        "the server may expect https" if status == 400 and where.startswith("http:") else "no reason given"
-    )
-    return CLASSES.get(status, ApiError)(f"{where} answered {status}: {text}", status, where, errors)
+    body = _decode(content) or {}
+    errors = [_plain(str(error)) for error in body.get("errors") or []]
+    if status == 400 and where.startswith("http:"):
+        fallback = "the server may expect https"
+    else:
+        fallback = "no reason given"
+    text = "; ".join(errors) or fallback
+    error_class = CLASSES.get(status, ApiError)
+    return error_class(f"{where} answered {status}: {text}", status, where, errors)
 
 
 def _plain(text: str) -> str:

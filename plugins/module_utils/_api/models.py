@@ -15,6 +15,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
 
 Json = t.Mapping[str, t.Any]
 
@@ -68,7 +69,15 @@ class ClusterView:
 
     @property
     def leader(self) -> Server | None:
-        return next((server for server in self.servers if server.leader), None)
+        for server in self.servers:
+            if server.leader:
+                return server
+        return None
+
+    @property
+    def leader_id(self) -> str:
+        """Return the leader's node ID, or "" if there is no leader."""
+        return self.leader.node_id if self.leader else ""
 
     @property
     def voters(self) -> tuple[Server, ...]:
@@ -91,14 +100,12 @@ class ClusterView:
 
     @property
     def behind(self) -> str:
-        """Return a message that names the voters that respond but do not receive the leader's Raft log entries, or ""
-        if there are none.
-        """
+        """Return a message that names the voters that respond but do not receive the Raft log, or ""."""
         names = ", ".join(server.node_id for server in self.voters if server.behind)
+        if not names:
+            return ""
         return (
             f"{names} responds but does not receive the Raft log: check that the leader can reach its cluster address"
-            if names
-            else ""
         )
 
     @property
@@ -112,50 +119,53 @@ class ClusterView:
         return "autopilot does not report it: autopilot may be disabled, or still starting after an election"
 
     def get(self, node_id: str) -> Server | None:
-        return next((server for server in self.servers if server.node_id == node_id), None)
+        for server in self.servers:
+            if server.node_id == node_id:
+                return server
+        return None
 
     def meant(self, node_id: str, url: str = "", cluster_addr: str = "") -> Server | None:
         """Return the cluster member that corresponds to an inventory host, or None if there is none.
 
         It is matched by the API address `url` first, then by the cluster address, and only then by `node_id`.
         """
-        for given, addresses in (
-            (url, {s.node_id: s.api_address for s in self.servers}),
-            (cluster_addr, {s.node_id: s.address for s in self.servers}),
-        ):
-            there = [
-                found
-                for found, address in addresses.items()
-                if given and address and endpoint(address) == endpoint(given)
-            ]
-            if len(there) == 1:  # behind a load balancer, all members have the same address
-                return self.get(there[0])
+        # Only a single match counts. Behind a load balancer, all members have the same address.
+        matches = [server for server in self.servers if _same_endpoint(server.api_address, url)]
+        if len(matches) != 1:
+            matches = [server for server in self.servers if _same_endpoint(server.address, cluster_addr)]
+        if len(matches) == 1:
+            return matches[0]
         return self.get(node_id)
 
     def without(self, node_id: str) -> ClusterView:
         """Return a copy of the cluster's membership without the server `node_id`."""
-        return dataclasses.replace(self, servers=tuple(s for s in self.servers if s.node_id != node_id))
+        servers = tuple(server for server in self.servers if server.node_id != node_id)
+        return dataclasses.replace(self, servers=servers)
 
     def having(self, server: Server) -> ClusterView:
         """Return a copy of the view with `server` added, replacing any member with the same node ID."""
-        kept = [s for s in self.servers if s.node_id != server.node_id]
-        return dataclasses.replace(self, servers=tuple(sorted([*kept, server], key=lambda s: s.node_id)))
+        servers = [*self.without(server.node_id).servers, server]
+        servers.sort(key=lambda member: member.node_id)
+        return dataclasses.replace(self, servers=tuple(servers))
 
     def led_by(self, node_id: str) -> ClusterView:
         """Return a copy of the view in which `node_id` is the leader."""
-        return dataclasses.replace(
-            self, servers=tuple(dataclasses.replace(s, leader=s.node_id == node_id) for s in self.servers)
-        )
+        servers = tuple(dataclasses.replace(server, leader=server.node_id == node_id) for server in self.servers)
+        return dataclasses.replace(self, servers=servers)
 
     def summary(self) -> dict[str, str]:
         """Map each node ID to its role, for use in a diff."""
         return {server.node_id: role_of(server) for server in self.servers}
 
 
+def _same_endpoint(first: str, second: str) -> bool:
+    if not first or not second:
+        return False
+    return endpoint(first) == endpoint(second)
+
+
 def role_of(server: Server) -> str:
-    """Return `voter`, `non_voter` (permanent), `learner` (a future voter), or `unknown` during a new member's first
-    seconds.
-    """
+    """Return `voter`, `non_voter` (permanent), `learner` (a future voter), or `unknown` (a very new member)."""
     if server.voter:
         return VOTER
     if server.unseen:
@@ -165,11 +175,13 @@ def role_of(server: Server) -> str:
 
 def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | None) -> ClusterView:
     """Build a view from the `data` of the three responses. `autopilot` and `ha_status` may be None."""
-    states = (autopilot or {}).get("servers") or {}
-    addresses = {
-        hostport(node.get("cluster_address", "")): node.get("api_address", "")
-        for node in (ha_status or {}).get("nodes") or []
-    }
+    autopilot = autopilot or {}
+    ha_status = ha_status or {}
+    states = autopilot.get("servers") or {}
+    addresses = {}
+    for node in ha_status.get("nodes") or []:
+        cluster_address = hostport(node.get("cluster_address", ""))
+        addresses[cluster_address] = node.get("api_address", "")
     servers = []
     for entry in (configuration.get("config") or {}).get("servers") or []:
         state = states.get(entry["node_id"]) or {}
@@ -189,8 +201,8 @@ def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | No
                 unseen=bool(states) and node_type is None,
             )
         )
-    tolerance = (autopilot or {}).get("failure_tolerance")
-    return ClusterView(servers=tuple(sorted(servers, key=lambda s: s.node_id)), failure_tolerance=tolerance)
+    servers.sort(key=lambda server: server.node_id)
+    return ClusterView(servers=tuple(servers), failure_tolerance=autopilot.get("failure_tolerance"))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -238,9 +250,7 @@ class Node:
 
     @property
     def shared(self) -> bool:
-        """Return whether the server keeps its data in storage other than Raft, such as a database that all servers
-        share.
-        """
+        """Return whether the data is in storage other than Raft, such as a database that all servers share."""
         return self.storage_type not in ("", "raft")
 
     @property
@@ -253,8 +263,8 @@ class Node:
         member = self.leader_address if self.applied_index is None else self.applied_index
         return not self.initialized or (self.shared and not self.sealed and not member)
 
-    def as_dict(self) -> dict[str, t.Any]:
-        return {**dataclasses.asdict(self), "reachable": self.reachable}
+    def as_dict(self) -> NodeStatus:
+        return t.cast(NodeStatus, {**dataclasses.asdict(self), "reachable": self.reachable})
 
 
 def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
@@ -262,6 +272,7 @@ def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
 
     `leader` is empty for a sealed server.
     """
+    product = kind_of(seal)
     return Node(
         url=url,
         initialized=bool(seal.get("initialized")),
@@ -276,7 +287,7 @@ def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
         nonce=seal.get("nonce", ""),
         storage_type=seal.get("storage_type", ""),
         version=seal.get("version", ""),
-        product=kind.name if (kind := kind_of(seal)) else "",
+        product=product.name if product else "",
         cluster_id=seal.get("cluster_id", ""),
         cluster_name=seal.get("cluster_name", ""),
         ha_enabled=bool(leader.get("ha_enabled", True)),

@@ -51,11 +51,12 @@ def read_node(client: Client) -> Node:
     except ApiError as exc:
         if not exc.says(SEAL_MIGRATION_ERROR):
             raise
-        return parse_node(
-            client.url, {"initialized": True, "sealed": False, "commit_date": ""}, {}, client.get("sys/leader").body
-        )
+        assumed_seal = {"initialized": True, "sealed": False, "commit_date": ""}
+        return parse_node(client.url, assumed_seal, {}, client.get("sys/leader").body)
     health = client.get(HEALTH, ok=(200, 429, 472, 473, 474, 501, 503, 530)).body
-    clock_offset = int(health["server_time_utc"]) - int(time.time()) if health.get("server_time_utc") else None
+    clock_offset = None
+    if health.get("server_time_utc"):
+        clock_offset = int(health["server_time_utc"]) - int(time.time())
     leader: t.Mapping[str, t.Any] = {}
     if seal.get("initialized") and not seal.get("sealed"):
         try:
@@ -89,23 +90,22 @@ def try_node(client: Client) -> Node:
 
 
 def read_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
-    """Query the status of the server at each URL in parallel, so that the timeouts of unreachable servers do not add
-    up.
-    """
+    """Query each server's status in parallel, so that the timeouts of unreachable servers do not add up."""
     with ThreadPoolExecutor(max_workers=max(1, min(16, len(urls)))) as pool:
         return list(pool.map(lambda url: try_node(Client(url, settings.reading(url))), urls))
 
 
 def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
     """Map each URL that this machine cannot reach to the reason. A refused connection counts as reachable."""
-    anybody = _probe_settings(urls, settings)
+    anonymous = _probe_settings(urls, settings)
 
     def ask(url: str) -> str:
         try:
-            Client(url, anybody).get("sys/seal-status")
+            Client(url, anonymous).get("sys/seal-status")
         except RaftError as exc:
-            before, found, reason = str(exc).partition(": ")
-            return reason if found and before.startswith("no connection") and "refused" not in reason else ""
+            summary, _separator, reason = str(exc).partition(": ")
+            if summary.startswith("no connection") and "refused" not in reason:
+                return reason
         return ""
 
     return {url: reason for url, reason in zip(urls, for_each(urls, ask)) if reason}
@@ -132,17 +132,16 @@ def probe_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
 def strangers(
     urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name
 ) -> dict[str, str]:
-    """Find the URLs at which a program other than the product `wanted` responds, and map each to that program's
-    description.
+    """Map each URL at which a program other than the product `wanted` responds to that program's description.
 
     `nodes` holds the server statuses that are already known, by URL.
     """
-    known = {url: f"{node.product} {node.version}" for url, node in nodes.items() if node.reachable and node.product}
-    anybody = _probe_settings(urls, settings)
+    programs = {url: f"{node.product} {node.version}" for url, node in nodes.items() if node.reachable and node.product}
+    anonymous = _probe_settings(urls, settings)
 
-    def ask(url: str) -> str:
+    def identify(url: str) -> str:
         try:
-            seal = Client(url, anybody).get("sys/seal-status").body
+            seal = Client(url, anonymous).get("sys/seal-status").body
         except ApiError as exc:
             return "" if exc.status >= 500 else NO_STORE  # a load balancer may have no backend yet
         except RaftError:
@@ -150,9 +149,10 @@ def strangers(
         kind = kind_of(seal)
         return f"{kind.name} {seal['version']}" if kind else NO_STORE
 
-    unknown = [url for url in urls if url not in known and not (url in nodes and nodes[url].silent)]
-    found = {**known, **dict(zip(unknown, for_each(unknown, ask)))}
-    return {url: what for url, what in found.items() if what and not what.startswith(f"{wanted} ")}
+    silent_urls = {url for url, node in nodes.items() if node.silent}
+    unknown_urls = [url for url in urls if url not in programs and url not in silent_urls]
+    programs.update(zip(unknown_urls, for_each(unknown_urls, identify)))
+    return {url: program for url, program in programs.items() if program and not program.startswith(f"{wanted} ")}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -207,25 +207,26 @@ class Cluster:
 
         The leader is asked to confirm its role, unless `confirm` is false and a leader is cached.
         """
-        known = self._leader
-        if known is not None and not confirm:
-            return known.client
+        cached = self._leader
+        if cached is not None and not confirm:
+            return cached.client
         self.forget()
-        end, self._patience = time.monotonic() + self._patience, 0.0
+        deadline = time.monotonic() + self._patience
+        self._patience = 0.0
         while True:
-            urls = sorted(self.urls, key=lambda url: known is None or url != known.client.url)
+            urls = sorted(self.urls, key=lambda url: cached is None or url != cached.client.url)
             reasons: list[str] = []
             standby = None
-            for found in _staggered(self._ask_for_leader, urls):
-                if isinstance(found, str):
-                    reasons.append(found)
-                elif found.direct:
-                    return self._led_by(found)
+            for answer in _staggered(self._ask_for_leader, urls):
+                if isinstance(answer, str):
+                    reasons.append(answer)
+                elif answer.direct:
+                    return self._led_by(answer)
                 else:
-                    standby = standby or found
+                    standby = standby or answer
             if standby is not None:
                 return self._led_by(standby)
-            if time.monotonic() >= end or not any(isinstance(reason, _Leaderless) for reason in reasons):
+            if time.monotonic() >= deadline or not any(isinstance(reason, _Leaderless) for reason in reasons):
                 raise Unreachable("no leader found: " + "; ".join(reasons) + _no_leader_advice(reasons))
             time.sleep(POLL_INTERVAL_S)
 
@@ -238,39 +239,35 @@ class Cluster:
         """Return the leader found through `url`, or a string that explains why none was found."""
         try:
             client = Client(url, self.settings)
-            named, leads = self._leader_of(client)
-            address = named
-            if named and not leads and self.settings.refuses(named):
-                return _Leader(client, named, direct=False)
-            if named and not leads:
-                client = Client(named, self.settings)
+            leader_url, leads = self._leader_of(client)
+            address = leader_url
+            if leader_url and not leads and self.settings.refuses(leader_url):
+                return _Leader(client, leader_url, direct=False)
+            if leader_url and not leads:
+                client = Client(leader_url, self.settings)
                 try:
                     address, leads = self._leader_of(client)
                 except Unreachable as exc:
                     # OpenBao and Vault keep reporting the old leader after quorum loss.
-                    return _Leaderless(f"{url} reports the leader {named}, which does not respond ({exc})")
+                    return _Leaderless(f"{url} reports the leader {leader_url}, which does not respond ({exc})")
             if leads:
                 return _Leader(client, address)
-            return _Leaderless(
-                f"{url} reports the leader {named}, which is no longer the leader"
-                if named
-                else f"{url} knows no leader"
-            )
+            if leader_url:
+                return _Leaderless(f"{url} reports the leader {leader_url}, which is no longer the leader")
+            return _Leaderless(f"{url} knows no leader")
         except Sealed:
             return _Sealed(f"{url} is sealed or not initialised")
         except (ApiError, Unreachable) as exc:
             return str(exc)
 
     def _leader_of(self, client: Client) -> tuple[str, bool]:
-        """Return the leader address that the server reports ("" if none), and whether the server itself is the
-        leader.
-        """
+        """Return the leader address that the server reports ("" if none), and whether it is the leader itself."""
         if client.url in self.failed:
             raise Unreachable(self.failed[client.url])
-        found = client.get("sys/leader").body
-        if found.get("ha_enabled") is False:  # a single server whose storage has no HA support
+        status = client.get("sys/leader").body
+        if status.get("ha_enabled") is False:  # a single server whose storage has no HA support
             return client.url, True
-        return found.get("leader_address", "").rstrip("/"), bool(found.get("is_self"))
+        return status.get("leader_address", "").rstrip("/"), bool(status.get("is_self"))
 
     def forget(self) -> None:
         """Drop the cached leader, so that the next request looks it up again."""
@@ -295,27 +292,24 @@ class Cluster:
         return view
 
     def _still_led(self, view: ClusterView) -> bool:
-        """Return whether the server that this client remembers as the leader is still the leader in the membership
-        `view`.
-        """
-        shown = view.leader.api_address.rstrip("/") if view.leader else ""
-        return bool(shown) and self._leader is not None and shown == self._leader.address
+        """Return whether the cached leader is still the leader in the membership `view`."""
+        if view.leader is None or self._leader is None:
+            return False
+        address = view.leader.api_address.rstrip("/")
+        return bool(address) and address == self._leader.address
 
     def view_at(self, client: Client) -> ClusterView:
-        """Read the Raft configuration, autopilot's state and the members' API addresses from the server behind
-        `client`.
-        """
+        """Read the Raft configuration, autopilot's state and the members' API addresses through `client`."""
         configuration = client.get(f"{RAFT}/configuration").data
-        (health, unread), (addresses, unlisted) = (
-            _optional(client, path) for path in (f"{RAFT}/autopilot/state", "sys/ha-status")
-        )
+        health, unread = _optional(client, f"{RAFT}/autopilot/state")
+        addresses, unlisted = _optional(client, "sys/ha-status")
         view = dataclasses.replace(parse_view(configuration, health, addresses), unread=unread, unlisted=unlisted)
         self._learn(server.api_address for server in view.servers)
         return view
 
     def _learn(self, urls: t.Iterable[str]) -> None:
-        found = [url.rstrip("/") for url in urls if url and not self.settings.refuses(url)]
-        self.urls += [url for url in found if url not in self.urls]
+        usable_urls = [url.rstrip("/") for url in urls if url and not self.settings.refuses(url)]
+        self.urls += [url for url in usable_urls if url not in self.urls]
 
 
 def _no_leader_advice(reasons: t.Sequence[str]) -> str:
@@ -346,19 +340,20 @@ def _staggered(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T
         except Exception as exc:
             answers.put(exc)
 
-    waiting, left = 0, list(urls)
-    while left or waiting:
-        if left:
-            threading.Thread(target=run, args=(left.pop(0),), daemon=True).start()
-            waiting += 1
+    open_calls = 0
+    remaining_urls = list(urls)
+    while remaining_urls or open_calls:
+        if remaining_urls:
+            threading.Thread(target=run, args=(remaining_urls.pop(0),), daemon=True).start()
+            open_calls += 1
         try:
-            found = answers.get(timeout=HEAD_START if left else None)
+            answer = answers.get(timeout=HEAD_START if remaining_urls else None)
         except queue.Empty:
             continue
-        waiting -= 1
-        if isinstance(found, Exception):
-            raise found
-        yield found
+        open_calls -= 1
+        if isinstance(answer, Exception):
+            raise answer
+        yield answer
 
 
 def _optional(client: Client, path: str) -> tuple[t.Mapping[str, t.Any] | None, str]:
@@ -382,5 +377,7 @@ def authorised(leader: Client, capability: str, *calls: str, certain: bool) -> N
     A token without the `default` policy cannot query its capabilities. With `certain`, such a token is tested by
     reading the Raft configuration instead, which fails if the token is invalid.
     """
-    if not capabilities.check(leader, {f"{RAFT}/{call}": (capability,) for call in calls}) and certain:
+    needs = {f"{RAFT}/{call}": (capability,) for call in calls}
+    is_confirmed = capabilities.check(leader, needs)
+    if certain and not is_confirmed:
         leader.get(f"{RAFT}/configuration")

@@ -18,21 +18,19 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 
 
 def renew(client: Client) -> None:
-    """Renew the client's token if it is periodic and half of its period has passed, so that regular use keeps it from
-    expiring.
-    """
-    about = _lookup_self(client)
-    if about.get("renewable") and 2 * _number(about, "ttl") < _period(about):
+    """Renew a periodic token after half of its period, so that regular use keeps it from expiring."""
+    token_info = _lookup_self(client)
+    if token_info.get("renewable") and 2 * _number(token_info, "ttl") < _period(token_info):
         with contextlib.suppress(ApiError, Unreachable):
             client.put("auth/token/renew-self", {})
 
 
 def time_left(client: Client) -> int | None:
-    """Return the seconds until the client's token expires, or None if it is periodic, never expires, or cannot be
-    looked up.
-    """
-    about = _lookup_self(client)
-    return None if _period(about) else _number(about, "ttl") or None
+    """Return the seconds until the token expires, or None if it is periodic, never expires, or cannot be looked up."""
+    token_info = _lookup_self(client)
+    if _period(token_info):
+        return None
+    return _number(token_info, "ttl") or None
 
 
 def check_survives_restore(client: Client, path: str, made: int) -> None:
@@ -41,14 +39,15 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
     `made` is the snapshot's Unix time, or 0 if unknown. The token would be invalid if it was created after the
     snapshot, or would have expired without the renewals since then.
     """
-    about = _lookup_self(client) if made else {}
-    if about.get("type") == "batch":
+    token_info = _lookup_self(client) if made else {}
+    if token_info.get("type") == "batch":
         return  # batch tokens are not stored
-    created, period = _number(about, "creation_time"), _period(about)
+    created = _number(token_info, "creation_time")
+    period = _period(token_info)
     if created > made:
-        reason = f"was made at {_text(created)}, after this snapshot ({_text(made)})"
+        reason = f"was made at {_timestamp(created)}, after this snapshot ({_timestamp(made)})"
     elif period and made + period < time.time():
-        reason = f"had to be renewed since this snapshot ({_text(made)})"
+        reason = f"had to be renewed since this snapshot ({_timestamp(made)})"
     else:
         return
     raise Refused(
@@ -79,19 +78,19 @@ def _lookup_self(client: Client) -> t.Mapping[str, t.Any]:
         return {}
 
 
-def _period(about: t.Mapping[str, t.Any]) -> int:
+def _period(token_info: t.Mapping[str, t.Any]) -> int:
     """Return the seconds that a renewal grants, or 0 for a token that is not periodic.
 
     The server may grant less than the period.
     """
-    period = _number(about, "period")
-    return min(period, _number(about, "creation_ttl") or period)
+    period = _number(token_info, "period")
+    return min(period, _number(token_info, "creation_ttl") or period)
 
 
-def _number(about: t.Mapping[str, t.Any], name: str) -> int:
-    value = about.get(name)
+def _number(token_info: t.Mapping[str, t.Any], name: str) -> int:
+    value = token_info.get(name)
     return int(value) if isinstance(value, (int, float)) else 0
 
 
-def _text(moment: int) -> str:
+def _timestamp(moment: int) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment))

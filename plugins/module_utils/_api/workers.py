@@ -29,11 +29,11 @@ def for_each(servers: t.Sequence[T], work: t.Callable[[T], U]) -> list[U]:
 
 
 def within(settings: Settings, waiter: Waiter) -> Settings:
-    """Return the connection `settings` with the request timeout reduced to the time left until the deadline of
-    `waiter`.
+    """Return `settings` with the request timeout reduced to the time that `waiter` has left.
 
     If `waiter` has a timeout of zero, it makes only one request, which keeps the normal timeout.
     """
     if not waiter.timeout:
         return settings
-    return dataclasses.replace(settings, timeout=min(settings.timeout, max(MIN_REQUEST_TIMEOUT_S, waiter.left())))
+    time_left = max(MIN_REQUEST_TIMEOUT_S, waiter.left())
+    return dataclasses.replace(settings, timeout=min(settings.timeout, time_left))
