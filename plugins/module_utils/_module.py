@@ -53,7 +53,7 @@ except ImportError:  # before ansible-core 2.22
     register_secrets = None
 
 Spec = t.Dict[str, t.Dict[str, t.Any]]
-Action = t.Callable[[AnsibleModule], t.Dict[str, t.Any]]
+Action = t.Callable[[AnsibleModule], t.Mapping[str, t.Any]]
 
 
 def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
@@ -314,7 +314,7 @@ def _check_homes(module: AnsibleModule) -> None:
                 raise RaftError(f"{name}: {UNKNOWN_HOME.format(value)}; give an absolute path")
 
 
-def _perform(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+def _perform(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any]) -> t.Mapping[str, t.Any]:
     """Return the result of `action`, or an assumed one if it needs a cluster that check mode has only predicted."""
     waiting_urls = _forecast.prepare(module)
     try:

@@ -111,6 +111,7 @@ import time
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, location, log
+from ansible_collections.holdfast.raft.plugins.module_utils._results import HostInfo
 
 LOG_LINES = 50
 
@@ -137,22 +138,24 @@ def free_bytes(directory: str) -> int | None:
     return disk.f_bavail * disk.f_frsize if disk.f_blocks else None
 
 
-def open_files(pid: int) -> dict[str, int]:
-    """Return the number of a process's open file descriptors and their limits. All are 0 if they cannot be read."""
+def open_files(pid: int) -> tuple[int, int, int]:
+    """Return a process's number of open files, and its soft and hard limits. All are 0 if they cannot be read."""
     limits = re.search(r"^Max open files\s+(\d+)\s+(\d+)", facts.text_of(f"/proc/{pid}/limits"), re.MULTILINE)
+    if not limits:
+        return 0, 0, 0
     try:
-        numbers = [len(os.listdir(f"/proc/{pid}/fd")), *map(int, limits.groups())] if limits else [0, 0, 0]
+        descriptors = os.listdir(f"/proc/{pid}/fd")
     except OSError:
-        numbers = [0, 0, 0]
-    return dict(zip(("open_files", "open_files_limit", "open_files_hard_limit"), numbers))
+        return 0, 0, 0
+    return len(descriptors), int(limits[1]), int(limits[2])
 
 
-def main() -> None:
-    module = AnsibleModule(argument_spec=location.SPEC, supports_check_mode=True)
+def inspect(module: AnsibleModule) -> HostInfo:
     server = location.locate(module)
     has_log = not server.unit or module.get_bin_path("journalctl")
     lines = server.service.recent_log().splitlines() if has_log else []
-    module.exit_json(
+    file_count, soft_limit, hard_limit = open_files(server.service.pid)
+    return HostInfo(
         changed=False,
         error="",
         pid=server.service.pid,
@@ -160,12 +163,19 @@ def main() -> None:
         data_dir=server.data_dir,
         has_data=has_data(server.data_dir),
         free_bytes=free_bytes(server.data_dir),
-        **open_files(server.service.pid),
+        open_files=file_count,
+        open_files_limit=soft_limit,
+        open_files_hard_limit=hard_limit,
         certificate=facts.certificates(server.settings.certificate_file),
         log=lines[-LOG_LINES:],
         errors=log.errors_in(lines, time.time()),
         commands=server.commands,
     )
+
+
+def main() -> None:
+    module = AnsibleModule(argument_spec=location.SPEC, supports_check_mode=True)
+    module.exit_json(**inspect(module))
 
 
 if __name__ == "__main__":

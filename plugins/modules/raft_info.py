@@ -249,16 +249,20 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Untrusted
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 
 
-def info(module: AnsibleModule) -> dict[str, object]:
+def info(module: AnsibleModule) -> ClusterInfo:
     settings = _module.settings_of(module, needs_token=False)
-    place = module.params["token_file"] or (module.params["token_command"] or [""])[0]
-    hint = f"; there is no token in {place}" if place and not settings.token else _module.token_source(module)
-    options = {name: module.params[name] for name in ("probe", "read_metrics")}
     result = raft_info.read(
-        module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0
+        module.params["url"],
+        settings,
+        _token_hint(module, settings.token),
+        probe=module.params["probe"],
+        read_metrics=module.params["read_metrics"],
+        timeout=module.params["status_timeout"] or 0,
     )
+    result["changed"] = False
     if result["members"] and any(module.params[name] for name in stored_keys.options()):
         try:
             result["stored_keys"] = stored_keys.verify(
@@ -270,7 +274,19 @@ def info(module: AnsibleModule) -> dict[str, object]:
     with contextlib.suppress(Untrusted):  # The result reports it.
         waiting = _forecast.Forecast.of(module).waiting(module.params["url"], settings)
     note = _forecast.unchecked(module, "the state after this run", [node.url for node in waiting])
-    return {"changed": False, **result, **note}
+    if note:
+        result["unchecked"] = note["unchecked"]
+    return result
+
+
+def _token_hint(module: AnsibleModule, token: str | None) -> str:
+    """Return a note for an error message that says where the token came from, or where it is missing."""
+    source = module.params["token_file"]
+    if not source and module.params["token_command"]:
+        source = module.params["token_command"][0]
+    if source and not token:
+        return f"; there is no token in {source}"
+    return _module.token_source(module)
 
 
 def main() -> None:

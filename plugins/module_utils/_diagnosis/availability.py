@@ -12,7 +12,12 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, on_host, only_if, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import (
+    Diagnosis,
+    on_host,
+    only_if,
+    playbook,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 
@@ -25,7 +30,7 @@ NO_QUORUM = (
 REBUILD = 'follow "Rebuild a lost cluster" in docs/backup-and-restore.md'
 
 
-def not_initialized(evidence: Evidence) -> t.Iterator[Fault]:
+def not_initialized(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a cluster whose servers all run without data."""
     if all(node.reachable and not node.initialized for node in evidence.nodes):
         if evidence.controller.has_keys:
@@ -33,38 +38,38 @@ def not_initialized(evidence: Evidence) -> t.Iterator[Fault]:
                 "no server is initialised, although this controller has the cluster's keys: the servers have lost "
                 "their data"
             )
-            yield Fault(
+            yield Diagnosis(
                 "",
                 cause,
                 f"Bring their data directories back. Recover from a snapshot only if they are lost: {REBUILD}",
             )
         elif evidence.managed:
-            yield Fault("", "no server is initialised", "Build the cluster", [playbook("build")])
+            yield Diagnosis("", "no server is initialised", "Build the cluster", [playbook("build")])
         else:
             program = KINDS[evidence.product].program if evidence.product else "vault"
-            yield Fault("", "no server is initialised", f"Log in to one of them, and run {program} operator init")
+            yield Diagnosis("", "no server is initialised", f"Log in to one of them, and run {program} operator init")
 
 
-def missing_files(evidence: Evidence) -> t.Iterator[Fault]:
+def missing_files(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a controller that lacks the CA or the token."""
     missing = evidence.controller.missing_files
     if missing and any(node.initialized for node in evidence.nodes):
-        files = f"{' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} not there"
-        yield Fault(
+        verb = "is" if len(missing) == 1 else "are"
+        files = f"{' and '.join(missing)} {verb} not there"
+        yield Diagnosis(
             "",
             f"the state cannot be seen: servers are initialised, but {files}",
             "Give holdfast_ca_cert, and a token with holdfast_token_file or BAO_TOKEN",
         )
 
 
-def disk_full(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def disk_full(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that has no space for its data."""
-    free = min(
-        (number for number in (server.probe.free_bytes, server.report.free_bytes) if number is not None), default=None
-    )
+    readings = [number for number in (server.probe.free_bytes, server.report.free_bytes) if number is not None]
+    free = min(readings, default=None)
     if free is None or free >= MIN_FREE_BYTES:
         return None
-    return Fault(
+    return Diagnosis(
         server.name,
         f"the disk of {server.label} is full: {int(free) >> 20} MiB are free for "
         f"{server.report.data_dir or 'its data'}",
@@ -73,21 +78,25 @@ def disk_full(evidence: Evidence, server: ServerFacts) -> Fault | None:
     )
 
 
-def out_of_memory(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def _is_stopped_or_sealed(server: ServerFacts) -> bool:
+    return server.stopped or (server.node.reachable and server.node.sealed)
+
+
+def out_of_memory(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that is stopped or sealed because the kernel killed it."""
-    if not (server.stopped or (server.node.reachable and server.node.sealed)) or not server.report.logged(
-        "oom-kill", "oom killer"
-    ):
+    if not _is_stopped_or_sealed(server) or not server.report.logged("oom-kill", "oom killer"):
         return None
-    return Fault(
+    state = "stopped" if server.stopped else "sealed"
+    commands = remedies.start(evidence, server) if server.stopped else remedies.unseal(evidence)
+    return Diagnosis(
         server.name,
-        f"{server.label} was killed because it ran out of memory, and is {'stopped' if server.stopped else 'sealed'}",
+        f"{server.label} was killed because it ran out of memory, and is {state}",
         "Give the host more memory, or raise MemoryMax= of the unit. Then bring the server back",
-        remedies.start(evidence, server) if server.stopped else remedies.unseal(evidence),
+        commands,
     )
 
 
-def out_of_descriptors(_evidence: Evidence, server: ServerFacts) -> Fault | None:
+def out_of_descriptors(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that cannot open more files or connections."""
     report = server.report
     if not report.open_files_limit or report.open_files < report.open_files_limit - SPARE_DESCRIPTORS:
@@ -96,7 +105,7 @@ def out_of_descriptors(_evidence: Evidence, server: ServerFacts) -> Fault | None
     # In a container, even root may not exceed the hard limit.
     if report.open_files_hard_limit >= 2 * report.open_files_limit:
         limit = min(limit, report.open_files_hard_limit)
-    return Fault(
+    return Diagnosis(
         server.name,
         f"{server.label} has run out of file descriptors: {report.open_files} are open, and its limit is "
         f"{report.open_files_limit}",
@@ -105,103 +114,105 @@ def out_of_descriptors(_evidence: Evidence, server: ServerFacts) -> Fault | None
     )
 
 
-def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that this controller does not trust, and say which side has to change."""
-    expiry, error = server.probe.certificate_expiry, server.node.error
+    expiry = server.probe.certificate_expiry
+    error = server.node.error
     if not server.node.untrusted:
         return None
     if expiry is not None and expiry <= evidence.observed.time:
-        cause = (
-            f"the certificate of {server.label} expired on {time.strftime('%Y-%m-%d', time.gmtime(expiry))} ({error})"
-        )
-        return Fault(server.name, cause, *remedies.renew_certificate(evidence, server))
+        date = time.strftime("%Y-%m-%d", time.gmtime(expiry))
+        cause = f"the certificate of {server.label} expired on {date} ({error})"
+        return Diagnosis(server.name, cause, *remedies.renew_certificate(evidence, server))
     # These come from the server.
     if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):
         remedy = (
             "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and "
             "BAO_CLIENT_KEY"
         )
-        return Fault(server.name, f"{server.label} demands a client certificate ({error})", remedy)
+        return Diagnosis(server.name, f"{server.label} demands a client certificate ({error})", remedy)
     if "mismatch" in error.lower() or "doesn't match" in error:
         names = ", ".join(server.probe.certificate_names) or "another name"
         remedy = (
             f"Set holdfast_tls_server_name to that name, or holdfast_node_api_addr of {server.name} to an address with "
             "that name"
         )
-        return Fault(server.name, f"the certificate of {server.label} is for {names} ({error})", remedy)
-    return Fault(
+        return Diagnosis(server.name, f"the certificate of {server.label} is for {names} ({error})", remedy)
+    return Diagnosis(
         server.name,
         error,
         "Set holdfast_ca_cert to the CA that issued this server's certificate, or replace the certificate",
     )
 
 
-def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
+def quorum_lost(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a cluster that would have no quorum even if every stopped server were started and unsealed."""
     unreached = [server for server in evidence.servers if server.probe.port == "silent"]
-    lost = [s for s in evidence.voters if s in unreached or s.empty or s.node.removed or evidence.is_foreign(s)]
+    lost = []
+    for server in evidence.voters:
+        if server in unreached:
+            lost.append(f"{server.name} cannot be reached")
+        elif server.empty or server.node.removed or evidence.is_foreign(server):
+            lost.append(f"{server.name} has no data of this cluster")
     if evidence.observed.leader or len(evidence.voters) - len(lost) >= evidence.quorum:
         return
     # An empty server may be one that has yet to join. That shows only once the others run, because they may then elect
     # a leader.
-    waking = any(
-        (s.stopped or (s.node.reachable and s.node.sealed)) and not s.empty and not s.node.removed
-        for s in evidence.servers
-    )
-    if waking and sum(server not in unreached for server in evidence.voters) >= evidence.quorum:
+    with_data = [server for server in evidence.servers if not server.empty and not server.node.removed]
+    may_return = any(_is_stopped_or_sealed(server) for server in with_data)
+    reachable_voters = [server for server in evidence.voters if server not in unreached]
+    if may_return and len(reachable_voters) >= evidence.quorum:
         return
     if len(unreached) == len(evidence.servers):
         cause = f"no server can be reached from this controller ({unreached[0].node.error})"
-        yield Fault("", cause, "Check the addresses in the inventory and the network, and start the hosts")
+        yield Diagnosis("", cause, "Check the addresses in the inventory and the network, and start the hosts")
         return
-    states = ", ".join(
-        f"{s.name} {'cannot be reached' if s in unreached else 'has no data of this cluster'}" for s in lost
-    )
+    states = ", ".join(lost)
     cause = (
         f"the cluster has lost its quorum: it needs {evidence.quorum} of its {len(evidence.voters)} voters, and "
         f"{states}"
     )
     if all(server in unreached or server.empty for server in evidence.servers):
-        yield Fault("", cause, f"Start the hosts that have data. If none is left, {REBUILD}")
+        yield Diagnosis("", cause, f"Start the hosts that have data. If none is left, {REBUILD}")
         return
-    removed = {"remove": ",".join(server.name for server in unreached)} if unreached else {}
-    yield Fault(
-        "",
-        cause,
-        f"{'Start those hosts if you can. Otherwise continue' if unreached else 'Continue'} from a surviving server "
-        "(docs/quorum-loss.md)",
-        remedies.recover_quorum(evidence, "they are lost for good", **removed),
-    )
+    variables = {}
+    action = "Continue"
+    if unreached:
+        variables["remove"] = ",".join(server.name for server in unreached)
+        action = "Start those hosts if you can. Otherwise continue"
+    commands = remedies.recover_quorum(evidence, "they are lost for good", **variables)
+    yield Diagnosis("", cause, f"{action} from a surviving server (docs/quorum-loss.md)", commands)
 
 
 def _quoted(servers: t.Iterable[ServerFacts]) -> str:
     """Return a sentence with the first error in the logs of these servers, to follow a cause, or ""."""
-    return next(
-        (f". The log of {server.name} says: {error}" for server in servers for error in server.report.errors), ""
-    )
+    for server in servers:
+        if server.report.errors:
+            return f". The log of {server.name} says: {server.report.errors[0]}"
+    return ""
 
 
-def no_active_server(evidence: Evidence) -> t.Iterator[Fault]:
+def no_active_server(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a cluster that elects a leader, which then cannot become active. Only OpenBao and Vault know this state."""
-    failing = [
-        server
-        for server in evidence.servers
-        if server.unsealed and any(SETUP_FAILED in error for error in server.report.errors)
-    ]
+    unsealed = [server for server in evidence.servers if server.unsealed]
+    failing = []
+    for server in unsealed:
+        if any(SETUP_FAILED in error for error in server.report.errors):
+            failing.append(server)
     if failing and not evidence.observed.leader:
-        restarts = [
-            command for server in evidence.servers if server.unsealed for command in remedies.restart(evidence, server)
-        ]
-        yield Fault(
+        restarts = []
+        for server in unsealed:
+            restarts += remedies.restart(evidence, server)
+        source = "the inventory" if evidence.managed else "their configuration"
+        yield Diagnosis(
             "",
             f"no server is active, because each one fails after it has been elected{_quoted(failing)}",
-            "Correct that cause, which is probably the last change of "
-            f"{'the inventory' if evidence.managed else 'their configuration'}, and restart the servers",
+            f"Correct that cause, which is probably the last change of {source}, and restart the servers",
             only_if("the cause is corrected", restarts),
         )
 
 
-def no_leader(evidence: Evidence) -> t.Iterator[Fault]:
+def no_leader(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a cluster in which enough servers run and still none is elected.
 
     Otherwise the other servers' faults are the cause.
@@ -209,28 +220,32 @@ def no_leader(evidence: Evidence) -> t.Iterator[Fault]:
     running = [server for server in evidence.voters if server.unsealed and not evidence.is_foreign(server)]
     if evidence.observed.leader or len(running) < evidence.quorum:
         return
-    recovery = remedies.recover_quorum(evidence, "the addresses have changed", recover_despite_quorum="true")
-    yield Fault(
+    commands = []
+    if len(running) == len(evidence.voters):
+        commands = remedies.recover_quorum(evidence, "the addresses have changed", recover_despite_quorum="true")
+    names = ", ".join(server.name for server in running)
+    yield Diagnosis(
         "",
-        f"the cluster has no leader that is active, although {', '.join(server.name for server in running)} are "
-        f"unsealed{_quoted(running)}",
+        f"the cluster has no leader that is active, although {names} are unsealed{_quoted(running)}",
         "An election takes up to 30 seconds. If it does not end, too few voters reach each other: start any others, "
         "and open the cluster port. If their addresses have changed, recover the quorum (docs/quorum-loss.md)",
-        recovery if len(running) == len(evidence.voters) else [],
+        commands,
     )
 
 
-def audit_blocked(evidence: Evidence) -> t.Iterator[Fault]:
+def audit_blocked(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a healthy leader that rejects authenticated requests, which it does if it cannot write its audit log."""
-    leader = next((s for s in evidence.servers if s.node.is_leader and not evidence.is_foreign(s)), None)
-    if leader and evidence.observed.membership_status == 500:
+    leaders = [server for server in evidence.servers if server.node.is_leader and not evidence.is_foreign(server)]
+    if leaders and evidence.observed.membership_status == 500:
+        leader = leaders[0]
         line = leader.report.logged("audit")
-        evidence_text = (
-            f"it cannot write its audit log ({line[:MAX_QUOTE]})" if line else "it probably cannot write its audit log"
-        )
-        yield Fault(
+        if line:
+            reason = f"it cannot write its audit log ({line[:MAX_QUOTE]})"
+        else:
+            reason = "it probably cannot write its audit log"
+        yield Diagnosis(
             leader.name,
-            f"the leader, {leader.label}, rejects requests with status 500: {evidence_text}",
+            f"the leader, {leader.label}, rejects requests with status 500: {reason}",
             "Free some space for the audit log or repair the audit device, and then make the server reopen it",
             [remedies.systemctl(leader, "reload")],
         )
@@ -238,36 +253,38 @@ def audit_blocked(evidence: Evidence) -> t.Iterator[Fault]:
 
 def outage(evidence: Evidence) -> str:
     """Return why no request is served although a quorum of servers is unsealed, or ""."""
-    return next((fault.cause for check in (no_leader, audit_blocked) for fault in check(evidence)), "")
+    for check in (no_leader, audit_blocked):
+        for diagnosis in check(evidence):
+            return diagnosis.cause
+    return ""
 
 
-def damaged_data(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def damaged_data(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that cannot start, because its Raft files are damaged."""
     line = server.report.logged("wipe this server", "invalid database", last=EXIT_LINES)
     if not server.stopped or not line:
         return None
     cause = f"{server.label} cannot start, because its data is damaged ({line[:MAX_QUOTE]})"
     if not evidence.observed.leader:
-        return Fault(server.name, cause, f"Keep its files, and bring the other servers back. {NO_QUORUM}")
-    return Fault(server.name, cause, "Move its data aside, and let it join again", remedies.rejoin(evidence, server))
+        return Diagnosis(server.name, cause, f"Keep its files, and bring the other servers back. {NO_QUORUM}")
+    return Diagnosis(
+        server.name, cause, "Move its data aside, and let it join again", remedies.rejoin(evidence, server)
+    )
 
 
-def stopped(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def stopped(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a host that is up while its server is not."""
     if not server.stopped:
         return None
     line = server.report.logged("error", "fatal", "panic", last=EXIT_LINES)
     remedy = "Start it" if evidence.observed.leader else f"Start it. {NO_QUORUM}"
-    return Fault(
-        server.name,
-        f"{server.label} is stopped "
-        f"({server.node.error}){f'. The last error in its log: {line[:MAX_QUOTE]}' if line else ''}",
-        remedy,
-        remedies.start(evidence, server),
-    )
+    cause = f"{server.label} is stopped ({server.node.error})"
+    if line:
+        cause += f". The last error in its log: {line[:MAX_QUOTE]}"
+    return Diagnosis(server.name, cause, remedy, remedies.start(evidence, server))
 
 
-def unreachable(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def unreachable(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a host that cannot be reached.
 
     If the leader still hears from it, the fault is between the controller and the host.
@@ -276,7 +293,7 @@ def unreachable(evidence: Evidence, server: ServerFacts) -> Fault | None:
         return None
     cause = f"{server.label} cannot be reached ({server.node.error})"
     if server.member and server.member.healthy:
-        return Fault(
+        return Diagnosis(
             server.name,
             cause,
             "The leader heard from it a moment ago. Check its address and the network from this controller",
@@ -286,10 +303,10 @@ def unreachable(evidence: Evidence, server: ServerFacts) -> Fault | None:
         "inventory"
     )
     removal = playbook("shrink", f"only if {server.name} is lost for good", remove=server.name)
-    return Fault(server.name, cause, remedy, [removal] if evidence.observed.view else [])
+    return Diagnosis(server.name, cause, remedy, [removal] if evidence.observed.view else [])
 
 
-def not_responding(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def not_responding(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that accepts connections and does not report its status."""
     if server.node.reachable:
         return None
@@ -299,25 +316,27 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Fault | None:
             "Check the scheme and the port in holdfast_node_api_addr, any client certificate, and any proxy or load "
             "balancer"
         )
-        return Fault(server.name, f"{server.label} does not report its status ({error})", remedy)
+        return Diagnosis(server.name, f"{server.label} does not report its status ({error})", remedy)
     remedy = f"If it is only slow, set BAO_CLIENT_TIMEOUT. If it hangs, restart it. {remedies.show_log(server)}"
     hangs = server.member is not None and server.member.healthy is False  # The leader does not hear from it either.
     commands = only_if("it hangs", remedies.restart(evidence, server)) if hangs else []
-    return Fault(server.name, f"{server.label} does not respond ({error}){_quoted([server])}", remedy, commands)
+    return Diagnosis(server.name, f"{server.label} does not respond ({error}){_quoted([server])}", remedy, commands)
 
 
-def sealed(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def sealed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a sealed server. With auto-unseal, only a restart unseals it, and only if its seal works."""
     node = server.node
     if not node.reachable or not node.initialized or not node.sealed:
         return None
     if node.seal_type == "shamir" or node.migrates:
-        return Fault(server.name, f"{server.label} is sealed", "Unseal it", remedies.unseal(evidence))
+        return Diagnosis(server.name, f"{server.label} is sealed", "Unseal it", remedies.unseal(evidence))
     reason = node.seal_warning or server.report.logged("failed to unseal", "seal does not work")[:MAX_QUOTE]
-    return Fault(
+    cause = f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed it"
+    if reason:
+        cause += f" ({reason})"
+    return Diagnosis(
         server.name,
-        f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed "
-        f"it{f' ({reason})' if reason else ''}",
+        cause,
         "Make sure that the seal's key and credentials work, and restart the server. Restart only one server at a time",
         remedies.restart(evidence, server),
     )

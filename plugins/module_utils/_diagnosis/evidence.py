@@ -91,14 +91,16 @@ class Observation:
     @classmethod
     def from_dict(cls, data: t.Mapping[str, t.Any]) -> Observation:
         """Rebuild an observation from the result of `dataclasses.asdict`."""
-        view = data["view"] and ClusterView(
-            **{**data["view"], "servers": tuple(Server(**row) for row in data["view"]["servers"])}
-        )
-        probes = {url: Probe(**probe) for url, probe in data["probes"].items()}
-        data = {**data, "validities": tuple(Validity(**row) for row in data["validities"])}
-        return cls(
-            **{**data, "view": view, "probes": probes, "snapshots": data["snapshots"] and Record(**data["snapshots"])}
-        )
+        fields = dict(data)
+        if data["view"]:
+            view_fields = dict(data["view"])
+            view_fields["servers"] = tuple(Server(**row) for row in view_fields["servers"])
+            fields["view"] = ClusterView(**view_fields)
+        if data["snapshots"]:
+            fields["snapshots"] = Record(**data["snapshots"])
+        fields["probes"] = {url: Probe(**probe) for url, probe in data["probes"].items()}
+        fields["validities"] = tuple(Validity(**row) for row in data["validities"])
+        return cls(**fields)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -123,9 +125,10 @@ class HostReport:
 
         `last` limits the search to that many lines.
         """
-        return next(
-            (line for line in reversed(self.log[-last:]) if any(phrase in line.lower() for phrase in phrases)), ""
-        )
+        for line in reversed(self.log[-last:]):
+            if any(phrase in line.lower() for phrase in phrases):
+                return line
+        return ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -191,7 +194,9 @@ class ServerFacts:
     @property
     def name(self) -> str:
         """Return the host's name, or else the node ID or the API address."""
-        return self.expected.host or (self.member.node_id if self.member else self.node.url)
+        if self.expected.host:
+            return self.expected.host
+        return self.member.node_id if self.member else self.node.url
 
     @property
     def label(self) -> str:
@@ -214,14 +219,15 @@ class ServerFacts:
     @property
     def sealed_voter(self) -> bool:
         """Return whether the server is sealed and still takes part in Raft, as only holdfast does."""
-        return (
-            self.node.product == HOLDFAST.name and self.node.initialized and self.node.sealed and not self.node.removed
-        )
+        node = self.node
+        return node.product == HOLDFAST.name and node.initialized and node.sealed and not node.removed
 
     @property
     def empty(self) -> bool:
         """Return whether the server is known to have no data of any cluster."""
-        return not self.node.initialized if self.node.reachable else self.stopped and self.report.has_data is False
+        if self.node.reachable:
+            return not self.node.initialized
+        return self.stopped and self.report.has_data is False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -240,29 +246,33 @@ class Evidence:
     @functools.cached_property
     def product(self) -> str:
         """Return the name of the product that the servers run, or "" if none responds."""
-        return next((node.product for node in self.nodes if node.product), "")
+        for node in self.nodes:
+            if node.product:
+                return node.product
+        return ""
 
     @functools.cached_property
     def servers(self) -> list[ServerFacts]:
         return [self._facts(expected, node) for expected, node in zip(self.expected, self.nodes)]
 
     def _facts(self, expected: Expected, node: Node) -> ServerFacts:
-        view, probe = self.observed.view, self.observed.probes.get(node.url, Probe())
-        member = (
-            view.meant(expected.report.node_id or expected.node_id, expected.url, expected.cluster_addr)
-            if view
-            else None
-        )
-        word = KINDS.get(self.product, HOLDFAST).word
+        probe = self.observed.probes.get(node.url, Probe())
+        member = None
+        if self.observed.view:
+            node_id = expected.report.node_id or expected.node_id
+            member = self.observed.view.meant(node_id, expected.url, expected.cluster_addr)
+        if member and probe.behind:
+            member = lagging(member)
+        default_unit = KINDS.get(self.product, HOLDFAST).word
         # Without an inventory, OpenBao and Vault are assumed to come from their own packages.
-        assumed = word if not self.has_inventory and word != HOLDFAST.word else ""
+        assumed_service = default_unit if not self.has_inventory and default_unit != HOLDFAST.word else ""
         return ServerFacts(
             expected=expected,
             node=node,
             probe=probe,
-            member=lagging(member) if member and probe.behind else member,
-            service=expected.service or assumed,
-            unit=expected.service or word,
+            member=member,
+            service=expected.service or assumed_service,
+            unit=expected.service or default_unit,
         )
 
     @property
@@ -273,12 +283,10 @@ class Evidence:
     @functools.cached_property
     def unmatched(self) -> list[Server]:
         """Return the members that match none of the servers."""
+        if self.observed.view is None:
+            return []
         matched = {server.member.node_id for server in self.servers if server.member}
-        return (
-            [member for member in self.observed.view.servers if member.node_id not in matched]
-            if self.observed.view
-            else []
-        )
+        return [member for member in self.observed.view.servers if member.node_id not in matched]
 
     def is_foreign(self, server: ServerFacts) -> bool:
         """Return whether a server belongs to another cluster than the one that was examined."""

@@ -33,8 +33,10 @@ def playbook(name: str, note: str = "", **variables: str) -> Command:
     """Return the command that runs a playbook. The names of the variables are given without `holdfast_`."""
     options = []
     for key, value in variables.items():
-        plain = shlex.quote(value) == value  # Ansible would split any other value at its spaces.
-        options.append(f"holdfast_{key}={value}" if plain else shlex.quote(json.dumps({f"holdfast_{key}": value})))
+        if shlex.quote(value) == value:
+            options.append(f"holdfast_{key}={value}")
+        else:  # Ansible would split the value at its spaces.
+            options.append(shlex.quote(json.dumps({f"holdfast_{key}": value})))
     return Command("playbook", " -e ".join([name, *options]), note)
 
 
@@ -50,16 +52,18 @@ def on_host(host: str, text: str) -> Command:
 
 def only_if(condition: str, commands: t.Sequence[Command]) -> list[Command]:
     """Add a condition, which the operator has to check, to the first command and to each one that runs on a host."""
-    return [
-        dataclasses.replace(command, note=", ".join(filter(None, (command.note, f"only if {condition}"))))
-        if number == 0 or command.kind == "shell"
-        else command
-        for number, command in enumerate(commands)
-    ]
+    annotated = []
+    for number, command in enumerate(commands):
+        if number == 0 or command.kind == "shell":
+            prefix = f"{command.note}, " if command.note else ""
+            annotated.append(dataclasses.replace(command, note=f"{prefix}only if {condition}"))
+        else:
+            annotated.append(command)
+    return annotated
 
 
-class Fault(t.NamedTuple):
-    """One fault that a rule has found. `server` is empty if it concerns the whole cluster."""
+class Diagnosis(t.NamedTuple):
+    """The cause and the remedy of one fault. `server` is empty if it concerns the whole cluster."""
 
     server: str
     cause: str
@@ -69,7 +73,7 @@ class Fault(t.NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """A fault with the name and the severity of its rule.
+    """A diagnosis with the name and the severity of its rule.
 
     A problem fails the playbook status, and a warning does not.
     """
@@ -85,6 +89,10 @@ class Finding:
         return {**vars(self), "commands": [shell.line(command) for command in self.commands]}
 
 
+def _unchanged_options(_module: str, arguments: t.Mapping[str, t.Any]) -> t.Mapping[str, t.Any]:
+    return arguments
+
+
 @dataclasses.dataclass(frozen=True)
 class Shell:
     """The way to type commands on this controller.
@@ -93,9 +101,7 @@ class Shell:
     """
 
     playbook: t.Callable[[str], str] = "ansible-playbook -i INVENTORY holdfast.raft.{}".format
-    module_options: t.Callable[[str, t.Mapping[str, t.Any]], t.Mapping[str, t.Any]] = lambda _module, arguments: (
-        arguments
-    )
+    module_options: t.Callable[[str, t.Mapping[str, t.Any]], t.Mapping[str, t.Any]] = _unchanged_options
     ansible: str = "ansible"
 
     def line(self, command: Command) -> str:
@@ -113,5 +119,11 @@ class Shell:
 
         A command that several of them need runs once, as late as any of them needs it.
         """
-        lines = [self.line(command) for finding in findings for command in finding.commands]
-        return list(dict.fromkeys(reversed(lines)))[::-1]
+        lines: list[str] = []
+        for finding in findings:
+            for command in finding.commands:
+                line = self.line(command)
+                if line in lines:
+                    lines.remove(line)
+                lines.append(line)
+        return lines

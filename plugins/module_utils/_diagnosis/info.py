@@ -28,6 +28,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import patient_view
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo, MemberStatus
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 UNKNOWN = (
@@ -37,27 +38,28 @@ UNKNOWN = (
 AUTOPILOT_TIMEOUT_S = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
 
 
-def member_rows(view: ClusterView, nodes: list[Node]) -> list[dict[str, object]]:
+def member_rows(view: ClusterView, nodes: list[Node]) -> list[MemberStatus]:
     """Return one row per member.
 
     The applied index comes from the member itself, or from autopilot if it is unreachable.
     """
-    own = {node.url: node.applied_index for node in nodes if node.reachable}
+    applied_indexes = {node.url: node.applied_index for node in nodes if node.reachable}
     rows = []
     for server in view.servers:
-        index = own.get(server.api_address.rstrip("/"))
-        rows.append(
-            {
-                "node_id": server.node_id,
-                "address": server.address,
-                "api_address": server.api_address,
-                "state": server.state,
-                "voter": server.voter,
-                "role": role_of(server),
-                "healthy": server.healthy,
-                "applied_index": server.last_index if index is None else index,
-            }
+        index = applied_indexes.get(server.api_address.rstrip("/"))
+        if index is None:
+            index = server.last_index
+        row = MemberStatus(
+            node_id=server.node_id,
+            address=server.address,
+            api_address=server.api_address,
+            state=server.state,
+            voter=server.voter,
+            role=role_of(server),
+            healthy=server.healthy,
+            applied_index=index,
         )
+        rows.append(row)
     return rows
 
 
@@ -71,22 +73,28 @@ def tolerance_of(view: ClusterView, nodes: list[Node]) -> int:
     sealed = {node.url for node in nodes if node.reachable and node.sealed}
     able = [server for server in view.voters if server.healthy and server.api_address.rstrip("/") not in sealed]
     # OpenBao and Vault do not report a sealed member's address, so any member without an address may be the sealed one.
-    unnamed = len(sealed - {server.api_address.rstrip("/") for server in view.servers})
-    able_at_least = len(able) - min(unnamed, sum(1 for server in able if not server.api_address))
-    sealed_votes = any(node.product == HOLDFAST.name for node in nodes)
-    voting = sum(1 for server in view.voters if not server.behind) if sealed_votes else able_at_least
+    member_urls = {server.api_address.rstrip("/") for server in view.servers}
+    without_address = [server for server in able if not server.api_address]
+    maybe_sealed = min(len(sealed - member_urls), len(without_address))
+    able_at_least = len(able) - maybe_sealed
+    if any(node.product == HOLDFAST.name for node in nodes):
+        voting = sum(1 for server in view.voters if not server.behind)
+    else:
+        voting = able_at_least
     return max(0, min(view.failure_tolerance, able_at_least - 1, voting - view.majority))
 
 
-def lines(rows: list[dict[str, object]]) -> list[str]:
+def lines(rows: t.Sequence[t.Mapping[str, object]]) -> list[str]:
     """Format the member rows as a table with aligned columns."""
     heading = ["node_id", "address", "state", "voter", "applied_index", "healthy", "api_address"]
-    return aligned([heading, *[[str(row[name]) for name in heading] for row in rows]])
+    table = [heading]
+    for row in rows:
+        table.append([str(row[name]) for name in heading])
+    return aligned(table)
 
 
 def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
-    """Return a client that can serve cluster requests, the leader's address, and the error from contacting the leader,
-    if any.
+    """Return a client for cluster requests, the leader's address, and any error from contacting the leader.
 
     The client is for the leader or, failing that, for a standby that forwards to it. Raises Unreachable if there is
     neither.
@@ -95,10 +103,10 @@ def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
         leader = cluster.leader()
         return leader, leader.url, ""
     except Unreachable as exc:
-        standby = next((node for node in nodes if node.reachable and not node.sealed and node.leader_address), None)
-        if standby is None:
-            raise
-        return Client(standby.url, cluster.settings), standby.leader_address.rstrip("/"), str(exc)
+        for node in nodes:
+            if node.reachable and not node.sealed and node.leader_address:
+                return Client(node.url, cluster.settings), node.leader_address.rstrip("/"), str(exc)
+        raise
 
 
 def read(
@@ -108,7 +116,7 @@ def read(
     probe: bool = True,
     read_metrics: bool = False,
     timeout: float = 0,
-) -> dict[str, t.Any]:
+) -> ClusterInfo:
     """Return the status of each address, the membership and the findings.
 
     - `hint`: is added to the error if the membership cannot be read.
@@ -120,33 +128,47 @@ def read(
     short = dataclasses.replace(settings, timeout=min(settings.timeout, timeout or settings.timeout))
     # Both wait for an unreachable host, so they run at the same time. Only a request knows the way through a proxy.
     with ThreadPoolExecutor(max_workers=len(urls)) as pool:
-        listeners = {url: pool.submit(probes.listener, url, short) for url in urls if probe and not settings.use_proxy}
+        listeners = {}
+        if probe and not settings.use_proxy:
+            listeners = {url: pool.submit(probes.listener, url, short) for url in urls}
         nodes = read_nodes(urls, short)
-    ports = {node.url: listeners[node.url].result() if listeners else probes.from_status(node) for node in nodes}
+    if listeners:
+        ports = {node.url: listeners[node.url].result() for node in nodes}
+    else:
+        ports = {node.url: probes.from_status(node) for node in nodes}
     if short.timeout < settings.timeout and all(ports[node.url].port == "open" and node.silent for node in nodes):
         # No host is dead, so the network or this machine may just be slow.
         return read(urls, settings, hint, probe, read_metrics)
     cluster_id = examined_cluster(nodes, settings)
     cluster = _cluster(nodes, cluster_id, settings)
-    observed, result = _read_membership(Observation(time.time(), cluster_id, probes=ports), cluster, nodes, short, hint)
+    observed = Observation(time.time(), cluster_id, probes=ports)
+    observed, leader = _read_membership(observed, cluster, nodes, short, hint)
     if probe:
         observed = probes.examine(observed, cluster, nodes, short.timeout, read_metrics)
     if probe and settings.use_proxy:
-        observed = dataclasses.replace(
-            observed, not_checked=[*observed.not_checked, "certificates and advertised addresses: use_proxy is set"]
-        )
+        not_checked = [*observed.not_checked, "certificates and advertised addresses: use_proxy is set"]
+        observed = dataclasses.replace(observed, not_checked=not_checked)
     evidence = Evidence(observed, nodes, [Expected(node.url) for node in nodes])
     findings = diagnose(evidence)
-    rows = member_rows(observed.view, nodes) if observed.view else []
+
+    rows = []
+    table = []
+    failure_tolerance = -1
+    if observed.view:
+        rows = member_rows(observed.view, nodes)
+        table = lines(rows)
+        failure_tolerance = tolerance_of(observed.view, nodes)
     return {
-        **result,
+        "leader": leader.url,
+        "autopilot": leader.autopilot,
+        "token_known": leader.knows_token,
         "nodes": [node.as_dict() for node in nodes],
         "initialized": any(node.initialized for node in nodes),
         "sealed": [node.url for node in nodes if node.reachable and node.sealed],
         "not_answering": [node.url for node in nodes if not node.reachable],
         "members": rows,
-        "table": lines(rows) if observed.view else [],
-        "failure_tolerance": tolerance_of(observed.view, nodes) if observed.view else -1,
+        "table": table,
+        "failure_tolerance": failure_tolerance,
         "membership_error": observed.membership_error,
         "findings": [finding.as_dict(Shell()) for finding in findings],
         "problems": [finding.cause for finding in findings if finding.severity == "problem"],
@@ -160,65 +182,91 @@ def examined_cluster(nodes: t.Sequence[Node], settings: Settings) -> str:
 
     Of several, that is the one that knows the token, or else the one with most servers.
     """
-    found = [node.cluster_id for node in nodes if node.cluster_id]
-    if len(set(found)) > 1 and settings.token:
+    cluster_ids = [node.cluster_id for node in nodes if node.cluster_id]
+    if len(set(cluster_ids)) > 1 and settings.token:
         leaders = (node for node in nodes if node.is_leader and not settings.refuses(node.url))
-        found = [node.cluster_id for node in leaders if api_token.is_known(Client(node.url, settings))] or found
-    return max(found, key=found.count, default="")
+        ids_of_token = [node.cluster_id for node in leaders if api_token.is_known(Client(node.url, settings))]
+        cluster_ids = ids_of_token or cluster_ids
+    return max(cluster_ids, key=cluster_ids.count, default="")
 
 
 def _cluster(nodes: t.Sequence[Node], cluster_id: str, settings: Settings) -> Cluster:
     """Return a cluster that asks the known leader first, and that waits for no address which has just failed."""
-    ours = [node for node in nodes if node.cluster_id in ("", cluster_id)]
-    cluster = Cluster([node.url for node in sorted(ours, key=lambda node: not node.is_leader)], settings)
+    candidates = [node for node in nodes if node.cluster_id in ("", cluster_id)]
+    candidates.sort(key=lambda node: not node.is_leader)
+    cluster = Cluster([node.url for node in candidates], settings)
     cluster.failed = {node.url: node.error for node in nodes if not node.reachable}
     return cluster
 
 
+class _LeaderReport(t.NamedTuple):
+    """The leader's address, even if it is not confirmed, and what it reports apart from the membership."""
+
+    url: str
+    autopilot: dict[str, t.Any]
+    knows_token: bool = True
+
+
 def _read_membership(
     observed: Observation, cluster: Cluster, nodes: list[Node], short: Settings, hint: str
-) -> tuple[Observation, dict[str, t.Any]]:
+) -> tuple[Observation, _LeaderReport]:
     """Add the leader and the membership, or the reason why they are unknown.
 
     Also return the result's entries that come with them.
     """
-    result: dict[str, t.Any] = {"leader": "", "autopilot": {}, "token_known": True}
+    no_leader = _LeaderReport("", autopilot={})
+    cluster_nodes = [node for node in nodes if node.url in cluster.urls]
     try:
-        client, result["leader"], unconfirmed = serving(cluster, [node for node in nodes if node.url in cluster.urls])
+        client, leader_url, leader_error = serving(cluster, cluster_nodes)
     except RaftError as exc:
-        return dataclasses.replace(observed, membership_error=f"{exc}{hint}"), result
-    if not unconfirmed:
-        observed = dataclasses.replace(observed, leader=result["leader"])
-    elif observed.probes.get(result["leader"], Probe()).port != "open" and 2 * sum(
-        not node.sealed for node in nodes
-    ) <= len(nodes):
-        # The standby still names its dead leader.
-        return dataclasses.replace(observed, membership_error=unconfirmed), result
-    elif any(node.url == result["leader"] and node.reachable for node in nodes):
-        # It leads in Raft, but is not active. A standby of OpenBao would still serve reads, and so hide the outage.
-        return dataclasses.replace(observed, membership_error=unconfirmed), {**result, "leader": ""}
-    else:
+        return dataclasses.replace(observed, membership_error=f"{exc}{hint}"), no_leader
+    leader = _LeaderReport(leader_url, autopilot={})
+
+    if leader_error:
+        port_is_open = observed.probes.get(leader_url, Probe()).port == "open"
+        unsealed_nodes = [node for node in nodes if not node.sealed]
+        if not port_is_open and len(unsealed_nodes) <= len(nodes) / 2:
+            # The standby still names its dead leader.
+            return dataclasses.replace(observed, membership_error=leader_error), leader
+        if any(node.url == leader_url and node.reachable for node in nodes):
+            # It leads in Raft, but is not active. A standby of OpenBao would still serve reads, and so hide the outage.
+            return dataclasses.replace(observed, membership_error=leader_error), no_leader
         client = Client(client.url, short)
+    else:
+        observed = dataclasses.replace(observed, leader=leader_url)
+
     try:
         view = patient_view(lambda: cluster.view_at(client), min(AUTOPILOT_TIMEOUT_S, short.timeout))
     except RaftError as exc:
-        error, status = unconfirmed or f"{exc}{hint}", exc.status if isinstance(exc, ApiError) else 0
+        error = leader_error or f"{exc}{hint}"
+        status = exc.status if isinstance(exc, ApiError) else 0
         if isinstance(exc, Forbidden):  # Only a leader can deny a request.
-            result["token_known"] = api_token.is_known(client)
-            error = f"{exc}{hint}{'' if result['token_known'] or not cluster.settings.token else UNKNOWN}"
-            observed = dataclasses.replace(observed, leader=result["leader"])
-        return dataclasses.replace(observed, membership_error=error, membership_status=status), result
-    # Only an active server has them.
-    if unconfirmed and not view.unlisted and not any(server.api_address for server in view.servers):
-        return dataclasses.replace(observed, membership_error=unconfirmed), {**result, "leader": ""}
+            leader = leader._replace(knows_token=api_token.is_known(client))
+            error = f"{exc}{hint}"
+            if cluster.settings.token and not leader.knows_token:
+                error += UNKNOWN
+            observed = dataclasses.replace(observed, leader=leader_url)
+        return dataclasses.replace(observed, membership_error=error, membership_status=status), leader
+
+    has_addresses = any(server.api_address for server in view.servers)  # Only an active server has them.
+    if leader_error and not view.unlisted and not has_addresses:
+        return dataclasses.replace(observed, membership_error=leader_error), no_leader
+
     api_token.renew(client)
     with contextlib.suppress(RaftError):
-        result["autopilot"] = dict(client.get(f"{RAFT}/autopilot/configuration").data)
-    denied = [
-        f"{what}: {error}"
-        for what, error in (("autopilot's view", view.unread), ("the members' API addresses", view.unlisted))
-        if error
-    ]
-    return dataclasses.replace(
-        observed, leader=result["leader"], view=view, token_ttl=api_token.time_left(client), not_checked=denied
-    ), result
+        leader.autopilot.update(client.get(f"{RAFT}/autopilot/configuration").data)
+    token_ttl = api_token.time_left(client)
+    observed = dataclasses.replace(
+        observed, leader=leader_url, view=view, token_ttl=token_ttl, not_checked=_denied_parts(view)
+    )
+    return observed, leader
+
+
+def _denied_parts(view: ClusterView) -> list[str]:
+    """Describe the parts of the membership that the token may not read."""
+    parts = []
+    if view.unread:
+        parts.append(f"autopilot's view: {view.unread}")
+    if view.unlisted:
+        parts.append(f"the members' API addresses: {view.unlisted}")
+    return parts

@@ -23,41 +23,44 @@ NO_MOUNTS = "the token may not read sys/mounts. The playbook policies adds that 
 
 def examine(observed: Observation, leader: Client) -> Observation:
     """Add the lifetimes, and list whatever cannot be read as not checked."""
-    found: list[Validity] = []
+    validities: list[Validity] = []
     unread: list[str] = []
     try:
-        mounts = sorted(
-            path
-            for path, mount in leader.get("sys/mounts").data.items()
-            if path.endswith("/") and mount.get("type") == "pki"
-        )
+        table = leader.get("sys/mounts").data
+        mounts = sorted(path for path, mount in table.items() if path.endswith("/") and mount.get("type") == "pki")
     except RaftError as exc:
-        mounts, unread = [], [f"the CAs and CRLs of PKI mounts: {NO_MOUNTS if isinstance(exc, Forbidden) else exc}"]
+        mounts = []
+        reason = NO_MOUNTS if isinstance(exc, Forbidden) else str(exc)
+        unread.append(f"the CAs and CRLs of PKI mounts: {reason}")
     for mount in mounts:
         try:
-            found.extend(_of_mount(leader, mount, unread))
+            validities.extend(_of_mount(leader, mount, unread))
         except Unreachable as exc:  # Each further mount would wait as long.
             unread.append(f"the CAs and CRLs of {mount} and later mounts: {exc}")
             break
         except RaftError as exc:
             unread.append(f"the CAs and CRLs of {mount}: {exc}")
-    return dataclasses.replace(observed, validities=tuple(found), not_checked=[*observed.not_checked, *unread])
+    return dataclasses.replace(observed, validities=tuple(validities), not_checked=[*observed.not_checked, *unread])
 
 
 def _of_mount(leader: Client, mount: str, unread: list[str]) -> t.Iterator[Validity]:
     """Yield the lifetimes in one mount, and add the issuers that cannot be read to `unread`."""
     x509.require_library()
-    listed = leader.get(f"{_kv.quoted(mount)}issuers/?list=true", ok=(200, 404)).data
-    if listed.get("errors"):
+    listing = leader.get(f"{_kv.quoted(mount)}issuers/?list=true", ok=(200, 404)).data
+    if listing.get("errors"):
         raise RaftError("it does not list its issuers")
-    for reference, about in sorted((listed.get("key_info") or {}).items()):
-        path, name = _kv.quoted(f"{mount}issuer/{reference}"), about.get("issuer_name") or reference
+    for reference, issuer in sorted((listing.get("key_info") or {}).items()):
+        path = _kv.quoted(f"{mount}issuer/{reference}")
+        name = issuer.get("issuer_name") or reference
         try:
             certificate = x509.load_all(leader.get(f"{path}/json").data["certificate"].encode())[0]
             yield Validity(
                 "ca", mount, name, x509.not_before(certificate).timestamp(), x509.not_after(certificate).timestamp()
             )
-            if about.get("key_id") != "" and (crl := leader.get(f"{path}/crl", ok=(200, 204)).data.get("crl")):
+            if issuer.get("key_id") == "":
+                continue  # An issuer without a key signs no CRL.
+            crl = leader.get(f"{path}/crl", ok=(200, 204)).data.get("crl")
+            if crl:
                 start, end = x509.crl_period(crl.encode())
                 yield Validity("crl", mount, name, start.timestamp(), end.timestamp())
         except (ApiError, KeyError, ValueError) as exc:

@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import re
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import (
     Command,
-    Fault,
+    Diagnosis,
     module,
     only_if,
     playbook,
@@ -30,11 +30,11 @@ def _rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
     return remedies.rejoin(evidence, server) if evidence.observed.leader else []
 
 
-def other_cluster(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def other_cluster(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that was initialised on its own, or that belongs to another cluster."""
     if not evidence.is_foreign(server):
         return None
-    return Fault(
+    return Diagnosis(
         server.name,
         f"{server.label} belongs to another cluster: its cluster ID is {server.node.cluster_id}, not "
         f"{evidence.observed.cluster_id}",
@@ -44,14 +44,15 @@ def other_cluster(evidence: Evidence, server: ServerFacts) -> Fault | None:
     )
 
 
-def removed(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def removed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that still runs after its removal.
 
     OpenBao does not notice the removal, and keeps serving old data.
     """
-    if not (server.node.removed or (server.unsealed and not server.node.outside and evidence.is_no_member(server))):
+    is_unlisted = server.unsealed and not server.node.outside and evidence.is_no_member(server)
+    if not (server.node.removed or is_unlisted):
         return None
-    return Fault(
+    return Diagnosis(
         server.name,
         f"{server.label} has been removed from its cluster, and is still running",
         "If it should be gone, stop it and take it out of the inventory. Otherwise move its data aside, and let it "
@@ -60,12 +61,12 @@ def removed(evidence: Evidence, server: ServerFacts) -> Fault | None:
     )
 
 
-def empty_member(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def empty_member(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member that has lost its data."""
     if not server.empty or server.member is None:
         return None
     remedy = "Remove the old member, and let the server join again"
-    return Fault(
+    return Diagnosis(
         server.name,
         f"{server.label} is a member, but it has no data: it is not initialised",
         remedy,
@@ -73,43 +74,46 @@ def empty_member(evidence: Evidence, server: ServerFacts) -> Fault | None:
     )
 
 
-def not_joined(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def not_joined(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server of the inventory that has yet to join, or that has left."""
-    node, has_leader = server.node, bool(evidence.observed.leader)
+    node = server.node
+    has_leader = bool(evidence.observed.leader)
     if (node.reachable and node.outside) or (server.empty and not has_leader):
-        state = (
-            "has not joined the cluster"
-            if node.initialized
-            else "is not initialised"
-            if node.reachable
-            else "is stopped and has no data"
-        )
+        if node.initialized:
+            state = "has not joined the cluster"
+        elif node.reachable:
+            state = "is not initialised"
+        else:
+            state = "is stopped and has no data"
         cause = f"{server.label} {state}"
-        remedy = (
-            "Let it join"
-            if has_leader
-            else "Let it join once the cluster has a leader. Run status again when the others are unsealed"
-        )
-        return Fault(server.name, cause, remedy, remedies.join(evidence, server) if has_leader else [])
+        if has_leader:
+            return Diagnosis(server.name, cause, "Let it join", remedies.join(evidence, server))
+        remedy = "Let it join once the cluster has a leader. Run status again when the others are unsealed"
+        return Diagnosis(server.name, cause, remedy, [])
     if node.reachable or not evidence.is_no_member(server):
         return None
-    return Fault(
+    commands = []
+    if server.stopped and server.report.has_data:
+        commands = remedies.rejoin(evidence, server)
+    elif server.stopped:
+        commands = remedies.join(evidence, server)
+    return Diagnosis(
         server.name,
         f"{server.label} is not a member, and does not respond ({node.error})",
         "If it has left the cluster, take it out of the inventory. Otherwise start its host, and let it join",
-        (remedies.rejoin if server.report.has_data else remedies.join)(evidence, server) if server.stopped else [],
+        commands,
     )
 
 
-def membership_unreadable(evidence: Evidence) -> t.Iterator[Fault]:
+def membership_unreadable(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a token that cannot read the membership. That could hide any fault of a member."""
     observed = evidence.observed
     if observed.leader and observed.view is None:
-        denied = observed.membership_status == 403
-        remedy = (
-            "Use a token with the policy holdfast-status" if denied else "Check the leader's address, and read its log"
-        )
-        yield Fault("", f"the membership cannot be read: {observed.membership_error}", remedy)
+        if observed.membership_status == 403:
+            remedy = "Use a token with the policy holdfast-status"
+        else:
+            remedy = "Check the leader's address, and read its log"
+        yield Diagnosis("", f"the membership cannot be read: {observed.membership_error}", remedy)
 
 
 def _is_failing(server: ServerFacts) -> bool:
@@ -117,7 +121,7 @@ def _is_failing(server: ServerFacts) -> bool:
     return server.unsealed and server.member is not None and server.member.healthy is False
 
 
-def locked_out(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def locked_out(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member of OpenBao or Vault that missed a restore, and so lacks the current keys of the cluster port."""
     if not _is_failing(server) or not server.report.logged("unrecognized name"):
         return None
@@ -125,39 +129,41 @@ def locked_out(evidence: Evidence, server: ServerFacts) -> Fault | None:
         f"{server.label} is locked out: the other members reject its cluster certificate, as happens if it misses a "
         "restore"
     )
-    return Fault(server.name, cause, REJOIN, _rejoin(evidence, server))
+    return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
 
 
-def old_address(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a failing member that the leader looks for at an address that it no longer has."""
-    member, expected = server.member, server.expected
+    member = server.member
+    expected = server.expected
     if member is None or not _is_failing(server) or not expected.cluster_addr:
         return None
-    known, wanted = endpoint(member.address), endpoint(expected.cluster_addr)
+    is_same = endpoint(member.address) == endpoint(expected.cluster_addr)
     # The inventory need not give an unmanaged server's cluster address. A member that advertises another one has no API
     # address here.
-    if known == wanted or (server.service and member.api_address):
+    if is_same or (server.service and member.api_address):
         return None
     cause = f"{server.label} has moved: the cluster still knows it at {member.address}"
     if evidence.product == HOLDFAST.name and not server.service:
-        return Fault(server.name, cause, "Restart it with the inventory's address", [playbook("build")])
-    return Fault(server.name, cause, REJOIN, _rejoin(evidence, server))
+        return Diagnosis(server.name, cause, "Restart it with the inventory's address", [playbook("build")])
+    return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
 
 
-def no_log(_evidence: Evidence, server: ServerFacts) -> Fault | None:
+def no_log(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member that responds, but that the leader's log does not reach."""
-    if not (server.member.behind if server.member else server.probe.behind):
+    is_behind = server.member.behind if server.member else server.probe.behind
+    if not is_behind:
         return None
     address = f", {server.member.address}" if server.member else ""
     remedy = f"Let the leader reach its cluster address{address}: open that port in the firewall"
-    return Fault(server.name, f"{server.label} responds, but does not receive the Raft log", remedy)
+    return Diagnosis(server.name, f"{server.label} responds, but does not receive the Raft log", remedy)
 
 
-def unhealthy(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def unhealthy(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member that autopilot calls unhealthy for no reason that is visible here."""
     if server.member is None or not _is_failing(server):
         return None
-    return Fault(
+    return Diagnosis(
         server.name,
         f"the server {server.member.node_id} is not healthy",
         "After a restart, that ends within a few seconds. Otherwise check that it and the leader reach each other's "
@@ -167,84 +173,82 @@ def unhealthy(evidence: Evidence, server: ServerFacts) -> Fault | None:
 
 def _may_be_unmatched(evidence: Evidence) -> list[str]:
     """Return the servers that match no member, but may be one under another node ID and address."""
-    return [
-        s.name
-        for s in evidence.servers
-        if s.member is None and not (s.node.reachable and s.node.outside) and not s.node.removed
-    ]
+    names = []
+    for server in evidence.servers:
+        is_outside = server.node.reachable and server.node.outside
+        if server.member is None and not is_outside and not server.node.removed:
+            names.append(server.name)
+    return names
 
 
-def dead_member(evidence: Evidence) -> t.Iterator[Fault]:
+def dead_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find unhealthy members that match no server. They count against the quorum."""
-    doubt = _may_be_unmatched(evidence)
+    candidates = _may_be_unmatched(evidence)
     for member in evidence.unmatched:
         if member.healthy is not False:
             continue
-        if evidence.has_inventory and not doubt:
+        if evidence.has_inventory and not candidates:
             cause = f"the member {member.node_id} ({member.address}) is dead, and is not in the inventory"
-            yield Fault(
+            yield Diagnosis(
                 member.node_id, cause, "Remove it", [module("raft_peer", node_ids=[member.node_id], state="absent")]
             )
-        elif not any(server.name in doubt and not server.unsealed for server in evidence.servers):
+        elif not any(server.name in candidates and not server.unsealed for server in evidence.servers):
             # Otherwise that one is the cause.
             remedy = (
                 "If it is one of the inventory's hosts, set that host's holdfast_node_id. If it is gone, remove it "
                 "with shrink"
             )
-            yield Fault(member.node_id, f"the server {member.node_id} is not healthy", remedy)
+            yield Diagnosis(member.node_id, f"the server {member.node_id} is not healthy", remedy)
 
 
-def unknown_member(evidence: Evidence) -> t.Iterator[Fault]:
+def unknown_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find members that the inventory does not name, and that are not known to be dead."""
-    names, doubt = (
-        [member.node_id for member in evidence.unmatched if member.healthy is not False],
-        _may_be_unmatched(evidence),
-    )
+    names = [member.node_id for member in evidence.unmatched if member.healthy is not False]
+    candidates = _may_be_unmatched(evidence)
     if names and evidence.has_inventory:
-        remedy = (
-            f"Set holdfast_node_id for {', '.join(doubt)}"
-            if doubt
-            else "Add them, or remove them with the playbook shrink"
-        )
-        yield Fault("", f"members that the inventory does not name: {', '.join(names)}", remedy)
+        if candidates:
+            remedy = f"Set holdfast_node_id for {', '.join(candidates)}"
+        else:
+            remedy = "Add them, or remove them with the playbook shrink"
+        yield Diagnosis("", f"members that the inventory does not name: {', '.join(names)}", remedy)
 
 
-def health_unknown(evidence: Evidence) -> t.Iterator[Fault]:
+def health_unknown(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find members whose health neither autopilot nor their own API reveals. One of them could be dead."""
     view = evidence.observed.view
     names = [member.node_id for member in evidence.unmatched if member.healthy is None]
     if view and names:
         remedy = "Give the API address of every member, or let autopilot report their health"
-        yield Fault("", f"it is not known whether {', '.join(names)} are healthy: {view.silence}", remedy)
+        yield Diagnosis("", f"it is not known whether {', '.join(names)} are healthy: {view.silence}", remedy)
 
 
-def _lacks_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def _lacks_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     member = server.member
     if member is None or member.voter or server.expected.non_voter or not server.unsealed:
         return None
     if not member.permanent_non_voter:
-        return Fault(
+        return Diagnosis(
             server.name, f"{server.label} has no vote yet", "Autopilot promotes it once it has caught up and is stable"
         )
     command = module("raft_peer", node_ids=[member.node_id], role="voter") if server.service else playbook("build")
-    return Fault(
+    return Diagnosis(
         server.name, f"{server.label} has no vote", "Promote it, or set holdfast_node_non_voter for it", [command]
     )
 
 
-def needed_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def needed_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member without a vote in a cluster that would survive a failure only with it."""
     view = evidence.observed.view
     needed = view is not None and len(view.voters) < SAFE_VOTERS <= len(evidence.voters) and evidence.has_inventory
     return _lacks_vote(evidence, server) if needed else None
 
 
-def no_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:
+def no_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member that should vote according to the inventory, and does not."""
     return _lacks_vote(evidence, server) if evidence.has_inventory else None
 
 
-def two_voters(evidence: Evidence) -> t.Iterator[Fault]:
+def two_voters(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a cluster of two voters, which is less available than a single server."""
     if evidence.observed.view and len(evidence.observed.view.voters) == 2:
-        yield Fault("", "the cluster has two voters, so it stops if either of them fails", "Add a third voter")
+        yield Diagnosis("", "the cluster has two voters, so it stops if either of them fails", "Add a third voter")

@@ -46,7 +46,8 @@ def listener(url: str, settings: Settings) -> Probe:
     with connection, contextlib.suppress(OSError, ValueError):
         if url.startswith("https:"):
             with context.wrap_socket(connection, server_hostname=settings.tls_server_name or host) as stream:
-                return Probe("open", *describe_certificate(ssl.DER_cert_to_PEM_cert(stream.getpeercert(True) or b"")))
+                pem = ssl.DER_cert_to_PEM_cert(stream.getpeercert(True) or b"")
+                return Probe("open", *describe_certificate(pem))
     return Probe("open")
 
 
@@ -78,16 +79,21 @@ def examine(
 
     `timeout` limits each wait for a server, in seconds.
     """
-    leader = next((node for node in nodes if node.is_leader and node.cluster_id in ("", observed.cluster_id)), None)
-    if (view := observed.view) is None:
+    view = observed.view
+    if view is None:
         return observed
     if not cluster.settings.use_proxy:
-        addresses = sorted({member.api_address.rstrip("/") for member in view.servers} - {"", *observed.probes})
+        member_urls = {member.api_address.rstrip("/") for member in view.servers}
+        new_urls = sorted(url for url in member_urls if url and url not in observed.probes)
         short = dataclasses.replace(cluster.settings, timeout=timeout)
-        advertised = dict(zip(addresses, for_each(addresses, lambda url: Probe(listener(url, short).port))))
+        listeners = for_each(new_urls, lambda url: listener(url, short))
+        advertised = {url: Probe(probe.port) for url, probe in zip(new_urls, listeners)}
         observed = dataclasses.replace(observed, probes={**observed.probes, **advertised})
-    if leader is None:
+
+    leaders = [node for node in nodes if node.is_leader and node.cluster_id in ("", observed.cluster_id)]
+    if not leaders:
         return observed
+    leader = leaders[0]
     observed = _with_replication(observed, view, cluster, nodes, timeout)
     if not read_metrics:
         return observed
@@ -97,9 +103,8 @@ def examine(
         return _with_metrics(observed, cluster.settings, nodes, leader)
     except Forbidden:
         what = "free disk space" if leader.product == HOLDFAST.name else "the number of leases"
-        return dataclasses.replace(
-            observed, not_checked=[*observed.not_checked, NO_METRICS.format(f"{what} and frequent elections")]
-        )
+        note = NO_METRICS.format(f"{what} and frequent elections")
+        return dataclasses.replace(observed, not_checked=[*observed.not_checked, note])
 
 
 def _with_replication(
@@ -109,24 +114,23 @@ def _with_replication(
 
     They are checked by API address, because a member whose cluster address has changed is listed without one.
     """
-    urls = {
-        node.url
-        for node in nodes
-        if node.reachable and not node.sealed and node.cluster_id in ("", observed.cluster_id)
-    }
-    urls |= {url for url, probe in observed.probes.items() if probe.port == "open"} - {node.url for node in nodes}
+    unsealed = [node for node in nodes if node.reachable and not node.sealed]
+    urls = {node.url for node in unsealed if node.cluster_id in ("", observed.cluster_id)}
+    open_urls = {url for url, probe in observed.probes.items() if probe.port == "open"}
+    queried_urls = {node.url for node in nodes}
+    urls.update(open_urls - queried_urls)
     addresses = ClusterView(tuple(Server(url, "", voter=True, api_address=url) for url in urls))
     try:
-        behind = {
-            row.node_id
-            for row in replication.proven(cluster, addresses, write=False, timeout=timeout).servers
-            if row.behind
-        }
+        tested = replication.proven(cluster, addresses, write=False, timeout=timeout)
     except RaftError:  # The leader has just changed.
         return observed
-    servers = tuple(lagging(member) if member.api_address.rstrip("/") in behind else member for member in view.servers)
+
+    behind = {server.api_address for server in tested.servers if server.behind}
+    for member in view.servers:
+        if member.api_address.rstrip("/") in behind:
+            view = view.having(lagging(member))
     probes = {url: dataclasses.replace(probe, behind=url in behind) for url, probe in observed.probes.items()}
-    return dataclasses.replace(observed, view=dataclasses.replace(view, servers=servers), probes=probes)
+    return dataclasses.replace(observed, view=view, probes=probes)
 
 
 def _with_snapshots(observed: Observation, leader: Client) -> Observation:
@@ -156,14 +160,11 @@ def _with_metrics(observed: Observation, settings: Settings, nodes: t.Sequence[N
 def _age(leader: Node, now: float) -> float | None:
     """Return the seconds since the leader's election, by its own clock."""
     try:
-        return max(
-            0.0,
-            now
-            + (leader.clock_offset or 0)
-            - calendar.timegm(time.strptime(leader.active_time[:19], "%Y-%m-%dT%H:%M:%S")),
-        )
+        elected_at = calendar.timegm(time.strptime(leader.active_time[:19], "%Y-%m-%dT%H:%M:%S"))
     except ValueError:
         return None
+    leader_time = now + (leader.clock_offset or 0)
+    return max(0.0, leader_time - elected_at)
 
 
 def _gauge(client: Client, ending: str) -> float | None:
@@ -177,7 +178,10 @@ def _gauge(client: Client, ending: str) -> float | None:
         raise
     except RaftError:
         return None
-    return next((float(gauge["Value"]) for gauge in gauges if gauge["Name"].endswith(f".{ending}")), None)
+    for gauge in gauges:
+        if gauge["Name"].endswith(f".{ending}"):
+            return float(gauge["Value"])
+    return None
 
 
 def _lost_elections(client: Client) -> int:
@@ -188,5 +192,5 @@ def _lost_elections(client: Client) -> int:
     chunks: list[bytes] = []
     with contextlib.suppress(RaftError):
         client.download("sys/metrics?format=prometheus", chunks.append)
-    found = re.search(rb"(?m)^\w+_core_leadership_lost_count(?:\{.*\})? (\d+)", b"".join(chunks))
-    return int(found.group(1)) if found else 0
+    match = re.search(rb"(?m)^\w+_core_leadership_lost_count(?:\{.*\})? (\d+)", b"".join(chunks))
+    return int(match.group(1)) if match else 0

@@ -26,7 +26,8 @@ def systemctl(server: ServerFacts, verb: str) -> Command:
 
 def show_log(server: ServerFacts) -> str:
     """Return a sentence that says how to read the server's log."""
-    return f"Read its log on {server.name}: {server.report.commands.get('log') or f'journalctl -u {server.unit}'}"
+    command = server.report.commands.get("log") or f"journalctl -u {server.unit}"
+    return f"Read its log on {server.name}: {command}"
 
 
 def _limited(evidence: Evidence, name: str) -> str:
@@ -41,20 +42,20 @@ def _limited(evidence: Evidence, name: str) -> str:
 
 def unseal(evidence: Evidence) -> list[Command]:
     """Return the commands that unseal the servers."""
+    name = _limited(evidence, "unseal")
     if evidence.controller.key_holders:
-        return [
-            playbook(
-                _limited(evidence, "unseal"), "each key holder, with their own key", partial="true", shares_file="FILE"
-            )
-        ]
-    return [playbook(_limited(evidence, "unseal"))]
+        return [playbook(name, "each key holder, with their own key", partial="true", shares_file="FILE")]
+    return [playbook(name)]
 
 
 def start(evidence: Evidence, server: ServerFacts, verb: str = "start") -> list[Command]:
     """Return the commands that bring a stopped server back into service."""
     if server.service:
         return [systemctl(server, verb), *unseal(evidence)]
-    return [playbook(_limited(evidence, "build")), *(unseal(evidence) if evidence.controller.key_holders else [])]
+    commands = [playbook(_limited(evidence, "build"))]
+    if evidence.controller.key_holders:
+        commands += unseal(evidence)
+    return commands
 
 
 def restart(evidence: Evidence, server: ServerFacts) -> list[Command]:
@@ -63,15 +64,14 @@ def restart(evidence: Evidence, server: ServerFacts) -> list[Command]:
     It may still vote. So while there is a leader, only the first such server gets commands, and only if the others have
     a quorum.
     """
-    failing = [
-        other for other in evidence.servers if not other.unsealed and other.probe.port == "open" and not other.empty
-    ]
+    listening = [other for other in evidence.servers if other.probe.port == "open"]
+    failing = [other for other in listening if not other.unsealed and not other.empty]
     voting = [other for other in evidence.voters if other != server and (other.unsealed or other.sealed_voter)]
     if evidence.observed.leader and (failing[0] != server or len(voting) < evidence.quorum):
         return []
-    return (
-        start(evidence, server, "restart") if server.service else [systemctl(server, "stop"), *start(evidence, server)]
-    )
+    if server.service:
+        return start(evidence, server, "restart")
+    return [systemctl(server, "stop"), *start(evidence, server)]
 
 
 def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list[Command]:
@@ -85,23 +85,23 @@ def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
     """Return the commands that make an empty server a member, starting it if necessary."""
     if not server.service:
         reached = [other.name for other in evidence.servers if other.probe.port != "silent"]
-        partial = evidence.has_inventory and len(reached) < len(evidence.servers)
-        return [playbook(f"build --limit {shlex.quote(','.join(reached))}" if partial else "build")]
+        if evidence.has_inventory and len(reached) < len(evidence.servers):
+            return [playbook(f"build --limit {shlex.quote(','.join(reached))}")]
+        return [playbook("build")]
     leader = evidence.observed.leader
-    node_id = (
-        server.report.node_id or (server.member.node_id if server.member else server.expected.node_id) or "NODE_ID"
+    assumed_id = server.member.node_id if server.member else server.expected.node_id
+    node_id = server.report.node_id or assumed_id or "NODE_ID"
+    join_command = module(
+        "raft_join",
+        url=server.node.url,
+        node_id=node_id,
+        leader_api_addr=leader,
+        cluster_url=[leader],
+        non_voter=server.expected.non_voter,
     )
-    return [
-        *([] if server.node.reachable and server.empty else [systemctl(server, "start")]),
-        module(
-            "raft_join",
-            url=server.node.url,
-            node_id=node_id,
-            leader_api_addr=leader,
-            cluster_url=[leader],
-            non_voter=server.expected.non_voter,
-        ),
-    ]
+    if server.node.reachable and server.empty:
+        return [join_command]
+    return [systemctl(server, "start"), join_command]
 
 
 def rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
@@ -135,7 +135,6 @@ def renew_certificate(evidence: Evidence, server: ServerFacts) -> tuple[str, lis
         if server.expected.certificate_expiry in (None, server.probe.certificate_expiry):
             return "Issue and install a new certificate", [playbook("build")]
         # The playbook build refuses to replace a certificate that is newer than the controller's.
-        return "It is not the one on this controller. Give all servers new certificates", [
-            playbook("rotate_certificates", force="true")
-        ]
+        rotation = playbook("rotate_certificates", force="true")
+        return "It is not the one on this controller. Give all servers new certificates", [rotation]
     return "Replace its certificate on the controller (holdfast_tls_cert), and install it", [playbook("build")]

@@ -14,9 +14,9 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import availability, membership, risks
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, Finding, Severity
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Diagnosis, Finding, Severity
 
-Check = t.Callable[[Evidence], t.Iterable[Fault]]
+Check = t.Callable[[Evidence], t.Iterable[Diagnosis]]
 
 
 class Rule(t.NamedTuple):
@@ -28,7 +28,7 @@ class Rule(t.NamedTuple):
     hidden_by: tuple[str, ...] = ()
 
 
-def _each(check: t.Callable[[Evidence, ServerFacts], Fault | None]) -> Check:
+def _each(check: t.Callable[[Evidence, ServerFacts], Diagnosis | None]) -> Check:
     """Turn a check of one server into a check of all."""
     return lambda evidence: filter(None, (check(evidence, server) for server in evidence.servers))
 
@@ -139,11 +139,17 @@ def diagnose(evidence: Evidence) -> list[Finding]:
     findings = []
     for rule in RULES:
         causes = [finding for finding in matched if finding.rule in rule.hidden_by]
-        for fault in rule.check(evidence):
-            matched.append(Finding(rule.name, rule.severity, *fault))
-            if not any(cause.server == fault.server or not cause.server or not fault.server for cause in causes):
-                findings.append(matched[-1])
+        for diagnosis in rule.check(evidence):
+            finding = Finding(rule.name, rule.severity, *diagnosis)
+            matched.append(finding)
+            if not any(_hides(cause, finding) for cause in causes):
+                findings.append(finding)
     return findings
+
+
+def _hides(cause: Finding, symptom: Finding) -> bool:
+    """Return whether both findings are about the same server, or either is about the whole cluster."""
+    return cause.server == symptom.server or not cause.server or not symptom.server
 
 
 def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
@@ -162,9 +168,14 @@ def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
 def is_healthy(evidence: Evidence, findings: t.Sequence[Finding], node_id: str) -> bool | None:
     """Return whether a member is in service, or None if that is unknown."""
     member = evidence.observed.view.get(node_id) if evidence.observed.view else None
-    server = next((server for server in evidence.servers if server.member and server.member.node_id == node_id), None)
-    if member is None or server is None:
-        return member.healthy if member else None
+    if member is None:
+        return None
+    servers = [server for server in evidence.servers if server.member and server.member.node_id == node_id]
+    if not servers:
+        return member.healthy
+    server = servers[0]
     if any(finding.server == server.name and finding.rule in OUT_OF_SERVICE for finding in findings):
         return False
-    return member.healthy if member.healthy is not None else server.unsealed or None
+    if member.healthy is None and server.unsealed:
+        return True
+    return member.healthy
