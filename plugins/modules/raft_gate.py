@@ -128,9 +128,8 @@ def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
 
 def gate(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    cluster = Cluster(
-        params["url"], _module.settings_of(module, needs_token=False, given=map(str, params["members"].values()))
-    )
+    member_urls = [str(url) for url in params["members"].values()]
+    cluster = Cluster(params["url"], _module.settings_of(module, needs_token=False, given=member_urls))
     waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
     write = not module.check_mode
     waiting = _waiting_servers(module, cluster)
@@ -143,15 +142,14 @@ def gate(module: AnsibleModule) -> dict[str, object]:
         observed = wait_until_back(
             cluster, params["members"], params["node_id"], address, params["leave_sealed"], waiter, write
         )
-    leader = observed.view.leader if observed.view else None
+    member_id = name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))
+    note = _forecast.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting)
     return {
         "changed": False,
-        **_forecast.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting),
+        **note,
         "serving": dict(observed.serving),
-        "leader": leader.node_id if leader else "",
-        "way_back": observed.way_back(
-            name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))
-        ),
+        "leader": observed.leader_id,
+        "way_back": observed.way_back(member_id),
     }
 
 

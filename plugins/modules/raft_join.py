@@ -244,7 +244,7 @@ join_status:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, TimedOut
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import join
@@ -252,8 +252,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join impo
 
 
 class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
-    """An AnsibleModule that masks the secrets in `auto_join` before validation errors, the invocation or the log can
-    reveal them.
+    """An AnsibleModule that masks the secrets in `auto_join`.
+
+    It does so before validation errors, the invocation or the log can reveal them.
     """
 
     def _load_params(self) -> None:
@@ -264,43 +265,98 @@ class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no ty
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     request = join.request_of(params)
-    awaited = _module.awaited(module)
-    members = params["cluster_url"] or [url for url in [params["leader_api_addr"]] if url]
-    settings = _module.settings_of(module, needs_token=not awaited, given=members)
+    awaited_file = _module.awaited(module)
+    member_urls = _member_urls(module)
+    settings = _module.settings_of(module, needs_token=not awaited_file, given=member_urls)
+
     forecast = _forecast.Forecast.of(module)
-    waiting = forecast.waiting([params["url"], *members], settings)
-    waiting_urls = [node.url for node in waiting]
-    cluster_waits = any(url.rstrip("/") in waiting_urls for url in members or [params["url"]])
+    waiting_nodes = forecast.waiting([params["url"], *member_urls], settings)
+    waiting_urls = [node.url for node in waiting_nodes]
+    cluster_urls = member_urls or [params["url"]]
+    cluster_waits = any(url.rstrip("/") in waiting_urls for url in cluster_urls)
     # A cluster that does not exist yet has no keys, wherever they will be stored.
-    is_new = cluster_waits and not any(node.initialized for node in read_nodes(members, settings))
-    job = join.Join(
-        joiner=Client(params["url"], settings),
+    is_new = cluster_waits and not _any_initialized(member_urls, settings)
+    is_predicted = bool(awaited_file) or is_new
+
+    job = _prepare(module, request, settings, forecast, is_predicted)
+    is_stopped = any(node.url == job.joiner.url and not node.reachable for node in waiting_nodes)
+    if is_stopped:
+        before = job.assume(forecast.after_start(job.joiner.url))
+    else:
+        before = job.observe()
+    if not module.check_mode:
+        return _perform(module, job, before)
+
+    if awaited_file and (job.node.initialized or _any_initialized(member_urls, settings)):
+        raise KeyStoreError(f"{awaited_file} cannot be read: No such file or directory")
+    if is_stopped and job.membership_error and not cluster_waits:
+        raise RaftError(job.membership_error)
+    prediction = _predict(module, job, before)
+    prediction.update(_forecast.unchecked(module, "that the server can join", waiting_urls))
+    return prediction
+
+
+def _member_urls(module: AnsibleModule) -> list[str]:
+    """Return the API addresses of the cluster to join. With auto_join, there may be none."""
+    if module.params["cluster_url"]:
+        return list(module.params["cluster_url"])
+    if module.params["leader_api_addr"]:
+        return [module.params["leader_api_addr"]]
+    return []
+
+
+def _any_initialized(urls: list[str], settings: Settings) -> bool:
+    return any(node.initialized for node in read_nodes(urls, settings))
+
+
+def _prepare(
+    module: AnsibleModule,
+    request: dict[str, object],
+    settings: Settings,
+    forecast: _forecast.Forecast,
+    is_predicted: bool,
+) -> join.Join:
+    """Build the join from the module's options."""
+    params = module.params
+    joiner = Client(params["url"], settings)
+    member_urls = _member_urls(module)
+    cluster = None
+    if member_urls and settings.token:
+        cluster = Cluster(member_urls, settings)
+    shares = [] if is_predicted else _module.shares_of(module)
+    role = "non_voter" if params["non_voter"] else "voter"
+    return join.Join(
+        joiner=joiner,
         node_id=params["node_id"],
-        cluster=Cluster(members, settings) if members and settings.token else None,
+        cluster=cluster,
         request=request,
-        shares=[] if awaited or is_new else _module.shares_of(module),
-        role="non_voter" if params["non_voter"] else "voter",
+        shares=shares,
+        role=role,
         wait_for=params["wait_for"],
         replace=params["replace"] or params["node_id"] in forecast.removed,
         waiter=_module.waiter_of(module),
         log_command=params["log_command"] or "",
         background=params["retry"] and not params["wait"],
-        predicted=bool(awaited) or is_new,
+        predicted=is_predicted,
     )
-    is_stopped = any(node.url == job.joiner.url and not node.reachable for node in waiting)
-    before = job.assume(forecast.after_start(job.joiner.url)) if is_stopped else job.observe()
-    if module.check_mode:
-        if awaited and (job.node.initialized or any(node.initialized for node in read_nodes(members, settings))):
-            raise KeyStoreError(f"{awaited} cannot be read: No such file or directory")
-        if is_stopped and job.unseen and not cluster_waits:
-            raise RaftError(job.unseen)
-        job.check_removal()
-        after = job.predict()
-        prediction = {**_module.changes(before, after), "state": after}
-        if before != after:
-            new_member = {"non_voters" if params["non_voter"] else "voters": [params["node_id"]]}
-            prediction.update(_forecast.predict(module, opened=[params["url"]], **new_member))
-        return {**prediction, **_forecast.unchecked(module, "that the server can join", waiting_urls)}
+
+
+def _predict(module: AnsibleModule, job: join.Join, before: dict[str, object]) -> dict[str, object]:
+    """Return the result for check mode."""
+    params = module.params
+    job.check_removal()
+    after = job.predict()
+    prediction = {**_module.changes(before, after), "state": after}
+    if before != after:
+        group = "non_voters" if params["non_voter"] else "voters"
+        new_member = {group: [params["node_id"]]}
+        prediction.update(_forecast.predict(module, opened=[params["url"]], **new_member))
+    return prediction
+
+
+def _perform(module: AnsibleModule, job: join.Join, before: dict[str, object]) -> dict[str, object]:
+    """Join the server, and return the module's result."""
+    params = module.params
     try:
         job.join()
         after = job.finish(params["wait"])
@@ -308,24 +364,26 @@ def run(module: AnsibleModule) -> dict[str, object]:
         if params["retry"]:
             raise job.explained(exc) from None
         raise
+
     result = {**_module.changes(before, after), "state": after}
     status = job.status() if job.background else None
     if status is not None:
         result["join_status"] = status.as_result()
         if status.attempts:
-            _module.warn(module, f"{params['url']}: {job.told(status)}")
+            _module.warn(module, f"{params['url']}: {job.describe_attempts(status)}")
     return result
 
 
 def main() -> None:
-    pem = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
+    file_options = {f"{name}_file": {"type": "path", "no_log": False} for name in join.PEM}
+    text_or_file = [(name, f"{name}_file") for name in join.PEM]
     module = JoinModule(
         argument_spec={
             **_module.connection(many=False),
             **_module.authentication(),
             **_module.shares(),
             **_module.waiting(),
-            **{f"{name}_file": {"type": "path", "no_log": False} for name in pem},
+            **file_options,
             "node_id": {"type": "str", "required": True},
             "cluster_url": {"type": "list", "elements": "str"},
             "leader_api_addr": {"type": "str"},
@@ -342,9 +400,7 @@ def main() -> None:
             "wait_for": {"type": "str", "choices": ["member", "role"], "default": "role"},
             "replace": {"type": "bool", "default": False},
         },
-        mutually_exclusive=[
-            *[(name, f"{name}_file") for name in pem],
-        ],
+        mutually_exclusive=text_or_file,
         supports_check_mode=True,
     )
     _module.run(module, run)

@@ -147,15 +147,21 @@ def run(module: AnsibleModule) -> dict[str, object]:
     role = ABSENT if params["state"] == "absent" else params["role"]
     if params["dr_operation_token"] and role != ABSENT:
         raise RaftError("dr_operation_token is used only to remove a server: give it with state=absent only")
-    removal = {"dr_operation_token": params["dr_operation_token"]} if params["dr_operation_token"] else {}
+    removal = {}
+    if params["dr_operation_token"]:
+        removal["dr_operation_token"] = params["dr_operation_token"]
     cluster = _module.cluster_of(module)
     waiter = _module.waiter_of(module)
     forecast = _forecast.Forecast.of(module)
+    predicted_view = None
+    if forecast.joined:
+        predicted_view = forecast.applied_to(informed_view(cluster, waiter))
+    wanted_roles = dict.fromkeys(params["node_ids"], role)
     outcome = reconcile(
         cluster,
-        {node_id: role for node_id in params["node_ids"]},
+        wanted_roles,
         waiter,
-        seen=forecast.applied_to(informed_view(cluster, waiter)) if forecast.joined else None,
+        view=predicted_view,
         force=params["force"],
         removal=removal,
         wait=params["wait"],
@@ -163,18 +169,18 @@ def run(module: AnsibleModule) -> dict[str, object]:
     )
     for warning in outcome.warnings:
         _module.warn(module, warning)
-    if outcome.steps and len(outcome.after.voters) % 2 == 0:
-        module.warn(
-            f"{len(outcome.after.voters)} voters tolerate no more failures than {len(outcome.after.voters) - 1} voters"
-        )
-    leader = outcome.after.leader
+    voter_count = len(outcome.after.voters)
+    if outcome.steps and voter_count % 2 == 0:
+        module.warn(f"{voter_count} voters tolerate no more failures than {voter_count - 1} voters")
+
+    removed_ids = [step.node_id for step in outcome.steps if step.action == "remove"]
     return {
         **_module.changes(outcome.before.summary(), outcome.after.summary()),
         **_forecast.unchecked(module, "the health of new members", forecast.joined),
-        **_forecast.predict(module, removed=[step.node_id for step in outcome.steps if step.action == "remove"]),
+        **_forecast.predict(module, removed=removed_ids),
         "steps": as_lines(outcome.steps),
         "members": outcome.after.summary(),
-        "leader": leader.node_id if leader else "",
+        "leader": outcome.after.leader_id,
     }
 
 

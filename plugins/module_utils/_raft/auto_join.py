@@ -46,16 +46,16 @@ def settings_of(text: str) -> dict[str, str]:
 
     Raises RaftError, whose message never contains a value.
     """
-    found: dict[str, str] = {}
+    settings: dict[str, str] = {}
     for setting in _parsed(text):
-        if setting.key in found:
+        if setting.key in settings:
             raise RaftError(f"auto_join has the key {setting.key} twice")
-        found[setting.key] = setting.value
-    if not found.get("provider"):
+        settings[setting.key] = setting.value
+    if not settings.get("provider"):
         raise RaftError(
             "auto_join names no provider: it begins with provider=NAME, such as provider=dns host=cluster.example"
         )
-    return found
+    return settings
 
 
 def secrets_in(text: t.Any) -> set[str]:
@@ -66,20 +66,26 @@ def secrets_in(text: t.Any) -> set[str]:
     if not isinstance(text, str):
         return set()
     try:
-        found = [setting for setting in _parsed(text) if is_secret(setting.key)]
+        settings = [setting for setting in _parsed(text) if is_secret(setting.key)]
     except RaftError:
         first = _SECRET.search(text)
-        words = re.split(r'[ ="]+', text[first.start() :]) if first else []
-        return {text, *(word for word in words[1:] if len(word) >= _SHORTEST)} if first else set()
-    return {form for setting in found for form in (setting.value, setting.raw.strip('"'), setting.raw) if form}
+        if not first:
+            return set()
+        words = re.split(r'[ ="]+', text[first.start() :])
+        long_words = [word for word in words[1:] if len(word) >= _SHORTEST]
+        return {text, *long_words}
+    spellings: set[str] = set()
+    for setting in settings:
+        spellings.update([setting.value, setting.raw.strip('"'), setting.raw])
+    return spellings - {""}
 
 
 def _parsed(text: str) -> list[Setting]:
     """Return the settings of an expression in order. Raises RaftError."""
-    found: list[Setting] = []
+    settings: list[Setting] = []
     rest = text.strip()
     while rest:
-        before = f"after {found[-1].key}, auto_join" if found else "auto_join"
+        before = f"after {settings[-1].key}, auto_join" if settings else "auto_join"
         key, rest = _word(rest, f"{before} has no key=value where one is expected; {_QUOTES}")
         equals = _TOKEN.match(rest)
         if equals is None or not equals[1]:
@@ -88,10 +94,10 @@ def _parsed(text: str) -> list[Setting]:
         value, rest = _word(
             rest[equals.end() :], f"the key {name} of auto_join has no value that can be read; {_QUOTES}"
         )
-        found.append(Setting(name, _plain(value), value))
+        settings.append(Setting(name, _plain(value), value))
         if rest[:1] not in ("", " "):
             raise RaftError(f"the value of {name} in auto_join is followed by unexpected text; {_QUOTES}")
-    return found
+    return settings
 
 
 def _word(text: str, problem: str) -> tuple[str, str]:
@@ -110,11 +116,11 @@ def _plain(word: str) -> str:
     if not word.startswith('"'):
         return word
 
-    def meant(escape: re.Match[str]) -> str:
+    def decode(escape: re.Match[str]) -> str:
         code = escape[1] or escape[2] or escape[3]
         if code:
             number = int(code, 16)
             return chr(number) if number < 0x110000 else ""
         return chr(int(escape[4], 8)) if escape[4] else _LETTERS.get(escape[5], escape[5])
 
-    return _ESCAPE.sub(meant, word[1:-1])
+    return _ESCAPE.sub(decode, word[1:-1])

@@ -74,13 +74,16 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     if ("leader_client_cert" in body) != ("leader_client_key" in body):
         raise RaftError("leader_client_cert and leader_client_key must be given together; one is missing")
     for name in PEM:
-        label = "PRIVATE KEY-----" if name.endswith("key") else "-----BEGIN CERTIFICATE-----"
+        if name.endswith("key"):
+            label = "PRIVATE KEY-----"
+            content = "private key"
+        else:
+            label = "-----BEGIN CERTIFICATE-----"
+            content = "certificate"
         if name in body and label not in body[name]:
-            raise RaftError(
-                f"{name} is not PEM: it contains no {'private key' if name.endswith('key') else 'certificate'}"
-            )
+            raise RaftError(f"{name} is not PEM: it contains no {content}")
     for name, options in (("node_id", params), ("leader_tls_servername", body)):
-        if name in options and (not options[name].strip() or len(options[name].split()) > 1):
+        if name in options and len(options[name].split()) != 1:
             raise RaftError(f"{name} must be one word")
     if "leader_api_addr" in body:
         check_address(body["leader_api_addr"], "leader_api_addr")
@@ -125,7 +128,7 @@ class Join:
     view: ClusterView | None = None
     background: bool = False  # the server retries in the background, and this run does not wait
     predicted: bool = False  # in check mode, the cluster does not exist yet, so there is no token and there are no keys
-    unseen: str = ""  # the error from the last attempt to read the membership, or ""
+    membership_error: str = ""  # from the last attempt to read the membership, or ""
 
     def observe(self) -> dict[str, t.Any]:
         """Read the status of the joining server and the cluster's membership, and return the server's state for a diff.
@@ -154,17 +157,21 @@ class Join:
     def check_removal(self) -> None:
         """Raise RaftError if `join` could not safely remove the old member with this node ID."""
         if self.cluster and self.node.outside and self._member():
-            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, check_mode=True, seen=self.view)
+            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, check_mode=True, view=self.view)
 
     def predict(self) -> dict[str, t.Any]:
         """Return the state that the server would have after the join, for check mode."""
         sealed = self.node.sealed and not self.shares and self.node.seal_type == "shamir" and not self.predicted
-        member, role = self._member(), self.role if self.cluster or self.predicted else "unknown"
+        member = self._member()
+        role = self.role if self.cluster or self.predicted else "unknown"
         if role == VOTER and self.wait_for == "member" and not (member and member.voter):
             role = LEARNER
         if self.background and not self.node.initialized:
             return self._state(joining=True)
-        return {"initialized": True, "sealed": sealed, "role": role, **({"joining": False} if self.background else {})}
+        state = {"initialized": True, "sealed": sealed, "role": role}
+        if self.background:
+            state["joining"] = False
+        return state
 
     def join(self) -> None:
         """Send the join request (phase one), unless the server has already joined."""
@@ -173,16 +180,20 @@ class Join:
         member = self._member()
         if not self.node.outside and (member or self.view is None or not self.node.sealed):
             return
-        seen, self.view = self.view, None  # the view is stale from here on
+        view = self.view
+        self.view = None  # It is stale from here on.
         if member and self.cluster:
-            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, seen=seen)
+            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, view=view)
         try:
             self._send_request()
             _progress.record(f"{self.joiner.url} accepted the join request")
         except ApiError as exc:
-            more = [self._unreachable_leader_advice()] if exc.says(NO_CHALLENGE) else []
-            more += [self._log()] if exc.status == 500 and self.log_command else []
-            raise ApiError("; ".join([str(exc), *more]), exc.status, exc.url, exc.errors) from exc
+            messages = [str(exc)]
+            if exc.says(NO_CHALLENGE):
+                messages.append(self._unreachable_leader_advice())
+            if exc.status == 500 and self.log_command:
+                messages.append(self._log_advice())
+            raise ApiError("; ".join(messages), exc.status, exc.url, exc.errors) from exc
         if self.background:
             self.node = read_node(self.joiner)
             return
@@ -260,8 +271,7 @@ class Join:
         self._refuse()
 
     def finish(self, wait: bool) -> dict[str, t.Any]:
-        """Complete a join: unseal the joining server, wait until it is a member with its wanted role, and return its
-        state.
+        """Unseal the joining server, wait until it is a member with its wanted role, and return its state.
 
         Unsealing is skipped without the keys that it needs, and waiting for membership is skipped without a token.
         """
@@ -271,13 +281,15 @@ class Join:
         if self.node.sealed:
             self.view = None
             # Auto-unseal needs no keys, but still takes time.
-            opens = self.shares or self.node.seal_type != "shamir"
-            self.node = unseal(self.joiner, self.shares, self.waiter, wait) if opens else read_node(self.joiner)
+            if self.shares or self.node.seal_type != "shamir":
+                self.node = unseal(self.joiner, self.shares, self.waiter, wait)
+            else:
+                self.node = read_node(self.joiner)
         if self.cluster and wait and not self.node.sealed:
-            seen = self.view if self._member() else self._wait_until_listed()
-            self.view = reconcile(
-                self.cluster, {self.node_id: self.role}, self.waiter, wait=self.wait_for == "role", seen=seen
-            ).after
+            view = self.view if self._member() else self._wait_until_listed()
+            waits_for_role = self.wait_for == "role"
+            outcome = reconcile(self.cluster, {self.node_id: self.role}, self.waiter, wait=waits_for_role, view=view)
+            self.view = outcome.after
         elif self.view is None:
             self.view = self._read_view()
         return self._state(joining=False) if self.background else self._state()
@@ -286,51 +298,48 @@ class Join:
         """Return the server's report of its join attempts, or None if it gives none."""
         return read_join_status(self.joiner)
 
-    def told(self, status: JoinStatus | None) -> str:
+    def describe_attempts(self, status: JoinStatus | None) -> str:
         """Describe the failed join attempts, and say where to find their exact causes."""
-        return f"{status}; {self._log()}" if status and status.pending else self._log()
+        return f"{status}; {self._log_advice()}" if status and status.pending else self._log_advice()
 
     def explained(self, exc: TimedOut) -> RaftError:
-        """Return a copy of the timeout error `exc` that also says why the server's background join attempts have
-        failed.
-        """
+        """Return a copy of the timeout error `exc` that also says why the background join attempts have failed."""
         status = self.status()
-        details = {"join_status": status.as_result()} if status else {}
-        told = (
-            f"{self._unreachable_leader_advice()}; {self._log()}"
-            if status is None and self.node.outside
-            else self.told(status)
-        )
-        return TimedOut(f"{exc}; {told}", **{**exc.details, **details})
+        details = dict(exc.details)
+        if status:
+            details["join_status"] = status.as_result()
+        if status is None and self.node.outside:
+            explanation = f"{self._unreachable_leader_advice()}; {self._log_advice()}"
+        else:
+            explanation = self.describe_attempts(status)
+        return TimedOut(f"{exc}; {explanation}", **details)
 
     def _unreachable_leader_advice(self) -> str:
         """Return advice for a joining server that cannot talk to the leader and gives no reason."""
-        cure = "check leader_api_addr, leader_ca_cert_file and leader_tls_servername"
+        remedy = "check leader_api_addr, leader_ca_cert_file and leader_tls_servername"
         if "leader_ca_cert" not in self.request:
-            cure = "give the CA of that certificate with leader_ca_cert_file, and check leader_api_addr"
-        return f"the joining server cannot reach the leader, or does not trust the leader's certificate: {cure}"
+            remedy = "give the CA of that certificate with leader_ca_cert_file, and check leader_api_addr"
+        return f"the joining server cannot reach the leader, or does not trust the leader's certificate: {remedy}"
 
-    def _log(self) -> str:
-        shown = f", shown on its host by: {self.log_command}" if self.log_command else ""
-        return f"the exact reasons are in the log of that server{shown}"
+    def _log_advice(self) -> str:
+        command_hint = f", shown on its host by: {self.log_command}" if self.log_command else ""
+        return f"the exact reasons are in the log of that server{command_hint}"
 
     def _wait_until_listed(self) -> ClusterView | None:
         """Wait until the leader lists the joining server as a member, and return that membership.
 
         Raises Refused if a leader does not list it soon: the server was then removed, or belongs to another cluster.
         """
-        seen = False
-        patience: list[Waiter] = []  # starts with the first response from a leader
+        patience: Waiter | None = None  # starts with the first response from a leader
 
         def listed() -> ClusterView | None:
-            nonlocal seen
+            nonlocal patience
             view = self._read_view()
-            seen = seen or view is not None
             if view and view.get(self.node_id):
                 return view
-            if view and not patience:
-                patience.append(Waiter(HEALTH_TIMEOUT_S))
-            if patience and not patience[0].left():
+            if view and patience is None:
+                patience = Waiter(HEALTH_TIMEOUT_S)
+            if patience and not patience.left():
                 self.view = view
                 self.node = read_node(self.joiner)
                 self._refuse()
@@ -339,9 +348,9 @@ class Join:
         try:
             return self.waiter.until(listed, bool, f"{self.node_id} to be a member")
         except TimedOut as exc:
-            if not seen and self.cluster:
+            if patience is None and self.cluster:
                 raise Unreachable(
-                    f"no leader reached to confirm the join: {', '.join(self.cluster.urls)}: {self.unseen}"
+                    f"no leader reached to confirm the join: {', '.join(self.cluster.urls)}: {self.membership_error}"
                 ) from exc
             raise Refused(
                 f"{exc}; check in the inventory that {self.joiner.url} is the address of {self.node_id} alone. If the "
@@ -349,30 +358,32 @@ class Join:
             ) from exc
 
     def _read_view(self) -> ClusterView | None:
-        """Read the membership, or return None if there is no token or no leader, for example because all servers are
-        sealed.
-        """
+        """Read the membership, or return None without a token or a leader, as when all servers are sealed."""
         if self.cluster is None:
             return None
         try:
             view = informed_view(self.cluster, self.waiter)
         except (Unreachable, Sealed) as exc:
-            self.unseen = str(exc)
+            self.membership_error = str(exc)
             return None
-        self.unseen = ""
+        self.membership_error = ""
         return view
 
     def _member(self) -> Server | None:
         return self.view.get(self.node_id) if self.view else None
 
-    def _state(self, **more: bool) -> dict[str, t.Any]:
+    def _state(self, **extra_fields: bool) -> dict[str, t.Any]:
         member = self._member()
-        role = role_of(member) if member else ("absent" if self.view else "unknown")
-        return {"initialized": self.node.initialized, "sealed": self.node.sealed, "role": role, **more}
+        if member:
+            role = role_of(member)
+        elif self.view:
+            role = "absent"
+        else:
+            role = "unknown"
+        return {"initialized": self.node.initialized, "sealed": self.node.sealed, "role": role, **extra_fields}
 
     def _refuse_both(self) -> None:
-        """Raise Refused if the joining server is OpenBao or Vault, which cannot take both a leader address and
-        `auto_join`.
+        """Raise Refused for OpenBao and Vault, which cannot take both a leader address and `auto_join`.
 
         They would return 500 and only log the reason.
         """
@@ -383,7 +394,8 @@ class Join:
             )
 
     def _refuse(self) -> None:
-        member, node = self._member(), self.node
+        member = self._member()
+        node = self.node
         if node.removed:
             raise Refused(
                 f"{node.url} was removed from its cluster and still holds its old data. If a playbook removed it, "
@@ -401,9 +413,7 @@ class Join:
             needed(node, self.shares)
 
     def _shares_storage(self) -> bool:
-        """Return whether the server uses the leader's storage and is in no Raft cluster yet, in which case it may
-        join.
-        """
+        """Return whether the server uses the leader's storage and is in no Raft cluster yet, so that it may join."""
         return self.node.shared and self.node.outside and self.node.cluster_id == self._leader().cluster_id
 
     def _unlisted_server_message(self) -> str:
@@ -411,20 +421,31 @@ class Join:
 
         The server may hold the only copy of its data, so the message never advises wiping it unconditionally.
         """
-        node, view, leader = self.node, self.view, self._leader()
-        at = next((s.node_id for s in view.servers if s.api_address.rstrip("/") == node.url), "") if view else ""
+        node = self.node
+        leader = self._leader()
+        member_id = self._member_id_at(node.url)
+        same_cluster_id = node.cluster_id and node.cluster_id == leader.cluster_id
         # A cluster that was restored from this one's snapshot has the same cluster_id, but a different leader.
-        own = not (node.leader_address and leader.leader_address) or node.leader_address == leader.leader_address
-        if at or (own and node.cluster_id and node.cluster_id == leader.cluster_id):
+        both_have_leader = node.leader_address and leader.leader_address
+        has_other_leader = both_have_leader and node.leader_address != leader.leader_address
+        if member_id or (same_cluster_id and not has_other_leader):
             return (
-                f"{node.url} belongs to {at or 'a server'} of this cluster, which has no member {self.node_id}: give "
-                "each host its own address and its own, unchanged node_id. If that server was removed from the "
+                f"{node.url} belongs to {member_id or 'a server'} of this cluster, which has no member {self.node_id}: "
+                "give each host its own address and its own, unchanged node_id. If that server was removed from the "
                 f"cluster, {MOVE}"
             )
         return (
             f"{node.url} is a server of another cluster (cluster_id {node.cluster_id or 'unknown'}), and would lose "
             f"that data by joining: check the address in the inventory. If that cluster is no longer needed, {MOVE}"
         )
+
+    def _member_id_at(self, url: str) -> str:
+        """Return the node ID of the member with the API address `url`, or ""."""
+        if self.view:
+            for server in self.view.servers:
+                if server.api_address.rstrip("/") == url:
+                    return server.node_id
+        return ""
 
     def _leader(self) -> Node:
         """Return the leader's state, or an empty Node if it does not respond."""

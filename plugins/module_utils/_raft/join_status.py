@@ -45,11 +45,11 @@ class JoinStatus:
         kinds: dict[str, list[str]] = {}
         for address, kind in self.candidates:
             kinds.setdefault(kind, []).append(address)
-        found = [f"{', '.join(addresses)}: {CLASSES.get(kind, kind)}" for kind, addresses in kinds.items()]
-        attempts = (
-            f"{self.attempts} attempt{'' if self.attempts == 1 else 's'} failed since {self.since or 'its start'}"
-        )
-        return "; ".join([attempts, *found])
+        noun = "attempt" if self.attempts == 1 else "attempts"
+        parts = [f"{self.attempts} {noun} failed since {self.since or 'its start'}"]
+        for kind, addresses in kinds.items():
+            parts.append(f"{', '.join(addresses)}: {CLASSES.get(kind, kind)}")
+        return "; ".join(parts)
 
 
 def read_join_status(client: Client) -> JoinStatus | None:
@@ -60,7 +60,11 @@ def read_join_status(client: Client) -> JoinStatus | None:
         return None
     if "pending" not in body:
         return None
-    candidates = tuple(
-        (str(entry.get("address", "")), str(entry.get("class", ""))) for entry in body.get("candidates") or []
+    entries = body.get("candidates") or []
+    candidates = tuple((str(entry.get("address", "")), str(entry.get("class", ""))) for entry in entries)
+    return JoinStatus(
+        pending=bool(body["pending"]),
+        since=str(body.get("since") or ""),
+        attempts=int(body.get("attempts") or 0),
+        candidates=candidates,
     )
-    return JoinStatus(bool(body["pending"]), str(body.get("since") or ""), int(body.get("attempts") or 0), candidates)

@@ -57,9 +57,7 @@ AUTOPILOT_LAG_S = 10.0
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """The membership before and after a change (predicted, in check mode), the steps taken, and the server's
-    warnings.
-    """
+    """The membership before and after a change (predicted, in check mode), its steps, and the server's warnings."""
 
     before: ClusterView
     after: ClusterView
@@ -74,23 +72,24 @@ def reconcile(
     force: bool = False,
     wait: bool = True,
     check_mode: bool = False,
-    seen: ClusterView | None = None,
+    view: ClusterView | None = None,
     removal: t.Mapping[str, str] | None = None,
 ) -> Outcome:
     """Change the membership to `wanted` (see `planner.plan`), one safe step at a time.
 
     - `wait`: whether to wait for autopilot to promote learners.
-    - `seen`: a result of `informed_view` that is still current, to save a request.
+    - `view`: a result of `informed_view` that is still current, to save a request.
     - `removal`: extra fields for each remove-peer request.
 
     Raises Refused, before any change, if the plan is unsafe or a wanted server is not a member.
     """
-    before = view = seen or informed_view(cluster, waiter)
+    view = view or informed_view(cluster, waiter)
     try:
         steps = plan(view, wanted, force)
     except Refused:
-        before = view = _wait_for_autopilot(cluster, view, waiter)
+        view = _wait_for_autopilot(cluster, view, waiter)
         steps = plan(view, wanted, force)
+    before = view
     if check_mode:
         capabilities.check(cluster.leader(confirm=False), needs(steps))
         for step in steps:
@@ -101,18 +100,19 @@ def reconcile(
     if not force and any(step.action in ("remove", "demote", "transfer") for step in steps):
         view = _proven(cluster, view)
         plan(view, wanted)
+
     done: list[Step] = []
-    said: dict[str, None] = {}  # each warning once, in order
+    warnings: dict[str, None] = {}  # each warning once, in order
     try:
         while True:
             view, chosen = _choose(cluster, view, wanted, waiter, force)
             if chosen is None or (chosen.action == "wait" and not wait):
-                return Outcome(before, view, tuple(done), tuple(said))
+                return Outcome(before, view, tuple(done), tuple(warnings))
             step = chosen
-            said.update(dict.fromkeys(_execute(cluster, step, removal or {})))
+            warnings.update(dict.fromkeys(_execute(cluster, step, removal or {})))
             done.append(step)
             if step.action in ("promote", "demote") and not wait:
-                return Outcome(before, cluster.view(), tuple(done), tuple(said))
+                return Outcome(before, cluster.view(), tuple(done), tuple(warnings))
             view = _take_effect(cluster, step, waiter)
     except RaftError as exc:
         taken = as_lines(step for step in done if step.action != "wait")
@@ -123,11 +123,13 @@ def reconcile(
 
 def needs(steps: t.Iterable[Step]) -> dict[str, t.Sequence[str]]:
     """Return the capabilities that a token needs for `steps`, by path."""
-    return {
-        CALLS[step.action]: capabilities.SUDO if step.action == "transfer" else capabilities.UPDATE
-        for step in steps
-        if step.action in CALLS
-    }
+    needed: dict[str, t.Sequence[str]] = {}
+    for step in steps:
+        if step.action == "transfer":
+            needed[CALLS[step.action]] = capabilities.SUDO
+        elif step.action in CALLS:
+            needed[CALLS[step.action]] = capabilities.UPDATE
+    return needed
 
 
 def hand_over(
@@ -138,8 +140,7 @@ def hand_over(
     wait: bool = True,
     view: ClusterView | None = None,
 ) -> tuple[str, str]:
-    """Transfer the cluster's leadership to a server that is not in `node_ids`, and return the IDs of the old and the
-    new leader.
+    """Transfer leadership to a server that is not in `node_ids`, and return the IDs of the old and the new leader.
 
     The new leader is "" if a transfer is only predicted or not waited for. Raises Refused if no other healthy voter can
     take over.
@@ -148,49 +149,51 @@ def hand_over(
     strangers = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
     if strangers:
         raise Refused(f"leadership was not transferred: {stranger(view, strangers)}")
-    first = leader = view.leader.node_id if view.leader else ""
+    old_leader = view.leader_id
+    leader = old_leader
     while leader in node_ids:  # leadership may first move to another of them
-        others = dict.fromkeys(node_ids, ABSENT)
+        excluded = dict.fromkeys(node_ids, ABSENT)
         try:
-            check_transfer(view, leader, others)
+            check_transfer(view, leader, excluded)
         except Refused:
             view = _wait_for_autopilot(cluster, view, waiter)
-        check_transfer(view if check_mode else _proven(cluster, view), leader, others)
-        if first != leader and not waiter.left():
+        if not check_mode:
+            view = _proven(cluster, view)
+        check_transfer(view, leader, excluded)
+        if old_leader != leader and not waiter.left():
             raise TimedOut(f"leadership keeps moving between {', '.join(sorted(node_ids))}; run again")
         step = Step("transfer", leader)
         if check_mode:
             capabilities.check(cluster.leader(confirm=False), needs([step]))
-            return first, ""
+            return old_leader, ""
         _execute(cluster, step, {})
         if not wait:
-            return first, ""
+            return old_leader, ""
         view = _take_effect(cluster, step, waiter)
-        leader = view.leader.node_id if view.leader else ""
-    return first, leader
+        leader = view.leader_id
+    return old_leader, leader
 
 
 def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
-    """Wait briefly until autopilot reports as many healthy members as there are reachable, unsealed servers, and return
-    the membership.
+    """Return the membership after a short wait for autopilot to count as many healthy members as are unsealed.
 
     Just after an election, autopilot knows only the leader. `view` is the membership that was read last.
     """
 
-    def late(view: ClusterView) -> bool:
+    def autopilot_lags(view: ClusterView) -> bool:
         answering = [node for node in read_nodes(cluster.urls, cluster.settings) if node.reachable and not node.sealed]
-        return len(answering) > sum(bool(server.healthy) for server in view.servers)
+        healthy = [server for server in view.servers if server.healthy]
+        return len(answering) > len(healthy)
 
     patience = Waiter(min(AUTOPILOT_LAG_S, waiter.left()))
-    while late(view) and patience.left():
+    while autopilot_lags(view) and patience.left():
         time.sleep(POLL_INTERVAL_S)
         view = cluster.view()
     return view
 
 
 def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
-    """Write a test entry to the Raft log, and return the membership `view` with the voters that do not receive it
-    marked unhealthy.
+    """Write a test entry to the Raft log, and return `view` with the voters that miss it marked unhealthy.
 
     If the write fails, return `view` unchanged.
     """
@@ -206,31 +209,29 @@ def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
 
 
 def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterView:
-    """Poll the membership with `read` until it shows the health of all voters, or shows that the token may not read
-    their health.
+    """Poll the membership with `read` until it shows the health of all voters, or that the token may not read it.
 
     On timeout, return the last membership that was read.
     """
-    seen: list[ClusterView] = []
+    views: list[ClusterView] = []
 
-    def look() -> ClusterView:
-        seen.append(read())
-        return seen[-1]
+    def poll() -> ClusterView:
+        views.append(read())
+        return views[-1]
 
-    def told(view: ClusterView) -> bool:
+    def is_conclusive(view: ClusterView) -> bool:
         return bool(view.unread) or all(server.healthy is not None for server in view.voters)
 
     try:
-        return Waiter(min(HEALTH_TIMEOUT_S, seconds)).until(look, told, "autopilot's state")
+        return Waiter(min(HEALTH_TIMEOUT_S, seconds)).until(poll, is_conclusive, "autopilot's state")
     except TimedOut:
-        return seen[-1]
+        return views[-1]
 
 
 def _choose(
     cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool
 ) -> tuple[ClusterView, Step | None]:
-    """Return the current membership and the next safe step towards the membership `wanted`, or None as the step if it
-    is reached.
+    """Return the current membership and the next safe step towards `wanted`, which is None if no step is left.
 
     The step is first planned from `view`, the membership that was read last. An election can briefly make a safe step
     look unsafe, so the membership is read again until the deadline.
@@ -244,7 +245,7 @@ def _choose(
         view = cluster.view()
         return view, next_step(view, wanted, force)
 
-    return waiter.until(read, lambda found: True, "a safe next step", tolerate=(*NOT_YET, Refused))
+    return waiter.until(read, lambda _choice: True, "a safe next step", tolerate=(*NOT_YET, Refused))
 
 
 def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list[str]:
@@ -256,14 +257,15 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
         return []
     # A follower forwards every request except step-down, which would have no effect there.
     leader = cluster.leader(confirm=step.action == "transfer")
+    body = {}
+    if step.action == "transfer":
+        cluster.forget()
+    else:
+        body["server_id"] = step.node_id
+    if step.action == "remove":
+        body.update(removal)
     try:
-        if step.action == "transfer":
-            cluster.forget()
-            answer = leader.put(CALLS[step.action], {})
-        else:
-            answer = leader.put(
-                CALLS[step.action], {"server_id": step.node_id, **(removal if step.action == "remove" else {})}
-            )
+        answer = leader.put(CALLS[step.action], body)
     except OutcomeUnknown:
         cluster.forget()
         _progress.record(f"{step} (requested, but not confirmed)")

@@ -107,9 +107,10 @@ def check_restart(
     if view is None or view.leader is None:
         if alone and serving.get(node_id) is None:
             return  # it is unreachable, and no other server depends on it
+        cause = f" ({unknown})" if unknown else ""
         raise Refused(
             f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others keep a "
-            f"quorum without it{f' ({unknown})' if unknown else ''}"
+            f"quorum without it{cause}"
         )
     server = view.get(node_id)
     if server is None:
@@ -117,15 +118,18 @@ def check_restart(
     if not server.voter:
         return
     others = [other for other in view.voters if other.node_id != node_id]
-    if cut_off := view.without(node_id).behind:
+    cut_off = view.without(node_id).behind
+    if cut_off:
         raise Refused(f"{node_id} is not restarted: {cut_off}")
-    unable = [f"{other.node_id} {reason}" for other in others for reason in [inability(other, serving)] if reason]
+    unable = inabilities(others, serving)
+    able_count = len(others) - len(unable)
     # With one or two voters, a restart always interrupts the service. All other voters must be able to resume after it.
     needed = view.majority if len(view.voters) > 2 else len(others)
-    if len(others) - len(unable) < needed:
+    if able_count < needed:
+        health_note = f"; {view.silence}" if view.unknown else ""
         raise Refused(
-            f"{node_id} is not restarted: {len(others) - len(unable)} of the {len(others)} other voters would be left, "
-            f"and {needed} are needed ({', '.join(unable)}){f'; {view.silence}' if view.unknown else ''}"
+            f"{node_id} is not restarted: {able_count} of the {len(others)} other voters would be left, "
+            f"and {needed} are needed ({', '.join(unable)}){health_note}"
         )
     if len(view.voters) > 2 and server.healthy and (view.failure_tolerance or 0) < 1:
         raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1")
@@ -141,39 +145,44 @@ def stranger(view: ClusterView, node_ids: t.Sequence[str]) -> str:
     )
 
 
-def inability(server: Server, serving: t.Mapping[str, bool | None]) -> str:
-    """Return why this voter could not help keep a quorum while another server restarts, such as "does not respond", or
-    "" if it could.
-    """
-    if serving.get(server.node_id) is None:
-        return "does not respond"
-    if not serving[server.node_id]:
-        return "is sealed or empty"
-    return "" if server.healthy else "is not healthy" if server.healthy is False else "is not known to be healthy"
+def inabilities(voters: t.Iterable[Server], serving: t.Mapping[str, bool | None]) -> list[str]:
+    """Describe each voter that could not help keep a quorum during a restart, such as "n2 does not respond"."""
+    reasons = []
+    for voter in voters:
+        if serving.get(voter.node_id) is None:
+            reasons.append(f"{voter.node_id} does not respond")
+        elif not serving[voter.node_id]:
+            reasons.append(f"{voter.node_id} is sealed or empty")
+        elif voter.healthy is None:
+            reasons.append(f"{voter.node_id} is not known to be healthy")
+        elif not voter.healthy:
+            reasons.append(f"{voter.node_id} is not healthy")
+    return reasons
 
 
 def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
     """Yield the membership changes that are still needed to get from `view` to `wanted`, in order of priority."""
-    going = [s for s in view.servers if wanted.get(s.node_id) == ABSENT]
-    dead = [s for s in going if s.healthy is False]
-    for server in sorted(dead, key=lambda s: s.voter):
+    to_remove = [member for member in view.servers if wanted.get(member.node_id) == ABSENT]
+    dead = [member for member in to_remove if member.healthy is False]
+    for server in sorted(dead, key=lambda member: member.voter):
         yield Step("remove", server.node_id)
-    staying = [s for s in view.servers if wanted.get(s.node_id) == VOTER and not s.voter]
-    for server in staying:
+    to_promote = [member for member in view.servers if wanted.get(member.node_id) == VOTER and not member.voter]
+    for server in to_promote:
         if server.permanent_non_voter:
             yield Step("promote", server.node_id)
-    for server in staying:
+    for server in to_promote:
         yield Step("wait", server.node_id)
-    leaving_vote = [s for s in view.servers if wanted.get(s.node_id) == NON_VOTER and _would_vote(s)]
-    for server in leaving_vote:
+    to_demote = [member for member in view.servers if wanted.get(member.node_id) == NON_VOTER and _would_vote(member)]
+    for server in to_demote:
         if not server.leader:
             yield Step("demote", server.node_id)
-    for server in sorted(going, key=lambda s: s.voter):
+    for server in sorted(to_remove, key=lambda member: member.voter):
         if not server.leader:
             yield Step("remove", server.node_id)
-    for server in going + leaving_vote:
+    for server in to_remove + to_demote:
         # The last voter has no successor. Yield its removal, whose check gives the clearer error.
-        yield Step("transfer" if len(view.voters) > 1 else "remove", server.node_id)
+        action = "transfer" if len(view.voters) > 1 else "remove"
+        yield Step(action, server.node_id)
 
 
 def _would_vote(server: Server) -> bool:
@@ -186,7 +195,8 @@ def _would_vote(server: Server) -> bool:
 
 
 def _successors(view: ClusterView, wanted: Wanted, leader: str) -> list[Server]:
-    return [s for s in view.voters if s.node_id != leader and s.healthy and wanted.get(s.node_id, VOTER) == VOTER]
+    others = view.without(leader).voters
+    return [server for server in others if server.healthy and wanted.get(server.node_id, VOTER) == VOTER]
 
 
 def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
@@ -209,11 +219,9 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         )
     if force:
         return
-    if (
-        not (view.has_quorum and rest.has_quorum)
-        and _assume_healthy(view).has_quorum
-        and _assume_healthy(rest).has_quorum
-    ):
+    is_safe = view.has_quorum and rest.has_quorum
+    may_be_safe = _assume_healthy(view).has_quorum and _assume_healthy(rest).has_quorum
+    if may_be_safe and not is_safe:
         raise _unknown_health_error(view)
     if not view.has_quorum:
         raise Refused(
@@ -230,9 +238,8 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
 
 def _assume_healthy(view: ClusterView) -> ClusterView:
     """Return the view with every server of unknown health assumed to be healthy."""
-    return dataclasses.replace(
-        view, servers=tuple(dataclasses.replace(s, healthy=s.healthy is not False) for s in view.servers)
-    )
+    servers = tuple(dataclasses.replace(server, healthy=server.healthy is not False) for server in view.servers)
+    return dataclasses.replace(view, servers=servers)
 
 
 def _unknown_health_error(view: ClusterView) -> Refused:

@@ -52,36 +52,53 @@ def leaving(
 
     Unless `only` is set, members that match no host are removed too. `nodes` maps each URL to its state.
     """
-    found = {host.host: view.meant(host.node_id, host.url, host.cluster_addr) for host in [*wanted, *going]}
-    called = {host: server.node_id for host, server in found.items() if server}
-    members = [server.node_id for server in view.servers]
-    unnamed = [node_id for node_id in members if node_id not in called.values()]
-    named = [called[host.host] for host in going if host.host in called]
-    leave = [node_id for node_id in members if node_id in named or (node_id in unnamed and not only)]
-    kept = {called[host.host]: host.host for host in wanted if host.host in called}
-    both = [f"{host.host} and {kept[called[host.host]]}" for host in going if called.get(host.host) in kept]
-    problem = f"{both[0]} of the inventory are the same member" if both else ""
+    hosts = [*wanted, *going]
+    matches = {host.host: view.meant(host.node_id, host.url, host.cluster_addr) for host in hosts}
+    member_ids = {name: server.node_id for name, server in matches.items() if server}
+    all_ids = [server.node_id for server in view.servers]
+    unnamed = tuple(node_id for node_id in all_ids if node_id not in member_ids.values())
+
+    leaving_ids = {member_ids[host.host] for host in going if host.host in member_ids}
+    if not only:
+        leaving_ids.update(unnamed)
+    leave = tuple(node_id for node_id in all_ids if node_id in leaving_ids)
+    stay = tuple(node_id for node_id in all_ids if node_id not in leaving_ids)
+
+    problem = _same_member_problem(wanted, going, member_ids)
     if not problem and unnamed:
         alive = all(server.healthy for server in view.servers if server.node_id in unnamed)
-        ours = {
-            nodes[host.url].cluster_id for host in [*wanted, *going] if host.host in called and host.url in nodes
-        } - {""}
-        doubtful = [
-            host.host
-            for host in (going if only else [*wanted, *going])
-            if host.host not in called and not _outside(nodes.get(host.url), ours, alive)
-        ]
+        member_urls = [host.url for host in hosts if host.host in member_ids]
+        cluster_ids = {nodes[url].cluster_id for url in member_urls if url in nodes}
+        cluster_ids.discard("")
+        affected = going if only else hosts
+        unmatched = [host for host in affected if host.host not in member_ids]
+        doubtful = [host.host for host in unmatched if not _outside(nodes.get(host.url), cluster_ids, alive)]
         if doubtful:
             problem = (
                 f"it is not known whether {', '.join(doubtful)} of the inventory is one of the members "
                 f"{', '.join(unnamed)}"
             )
-    stay = tuple(node_id for node_id in members if node_id not in leave)
-    gone = [nodes.get(server.api_address) for server in view.servers if server.node_id in leave]
-    answering = tuple(
-        node.url for node in gone if node and node.product and not node.sealed and not KINDS[node.product].leaves_sealed
-    )
-    return RemovalPlan(tuple(leave), stay, tuple(unnamed), called, problem, answering)
+
+    leaving_nodes = [nodes.get(server.api_address) for server in view.servers if server.node_id in leave]
+    answering = tuple(node.url for node in leaving_nodes if node and _keeps_serving(node))
+    return RemovalPlan(leave, stay, unnamed, member_ids, problem, answering)
+
+
+def _same_member_problem(wanted: t.Sequence[Host], going: t.Sequence[Host], member_ids: t.Mapping[str, str]) -> str:
+    """Return a message if a host that leaves and a host that stays are the same member, or else ""."""
+    staying_hosts = {member_ids[host.host]: host.host for host in wanted if host.host in member_ids}
+    for host in going:
+        member_id = member_ids.get(host.host)
+        if member_id in staying_hosts:
+            return f"{host.host} and {staying_hosts[member_id]} of the inventory are the same member"
+    return ""
+
+
+def _keeps_serving(node: Node) -> bool:
+    """Return whether a server would still serve its old data after its removal."""
+    if not node.product or node.sealed:
+        return False
+    return not KINDS[node.product].leaves_sealed
 
 
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:
@@ -94,4 +111,6 @@ def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> boo
         return False
     if not node.reachable:
         return alive and "refused" in node.error
-    return node.outside or node.removed or bool(node.cluster_id and clusters and node.cluster_id not in clusters)
+    if node.outside or node.removed:
+        return True
+    return bool(node.cluster_id and clusters and node.cluster_id not in clusters)

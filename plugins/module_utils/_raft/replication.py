@@ -41,29 +41,34 @@ def proven(
     leader = cluster.leader(confirm=False)
     if write:
         _write(leader)
-    addresses = {
-        server.node_id: (urls or {}).get(server.node_id) or server.api_address
-        for server in view.voters
-        if not server.leader
-    }
-    clients = {node_id: Client(url, cluster.settings.reading(url)) for node_id, url in addresses.items() if url}
+    urls = urls or {}
+    pending = {}  # the followers that have yet to apply the entry
+    for server in view.voters:
+        url = urls.get(server.node_id) or server.api_address
+        if url and not server.leader:
+            pending[server.node_id] = Client(url, cluster.settings.reading(url))
     newest = 0  # the highest applied index after the write, which the leader has applied
 
     def arrived() -> bool:
         nonlocal newest
-        asked = list(clients)
-        indexes = for_each([leader, *clients.values()], _applied)
+        node_ids = list(pending)
+        indexes = for_each([leader, *pending.values()], _applied)
         newest = newest or max(index or 0 for index in indexes)
-        for node_id, index in zip(asked, indexes[1:]):
+        for node_id, index in zip(node_ids, indexes[1:]):
             if index is None or index >= newest:
-                del clients[node_id]
-        return not clients
+                del pending[node_id]
+        return not pending
 
     if not arrived():  # The wait starts after the first round, which a lost host delays until its request times out.
         with contextlib.suppress(TimedOut):
             Waiter(min(timeout or REPLICATION_TIMEOUT_S, REPLICATION_TIMEOUT_S)).until(arrived, bool, "the entry")
-    marked = (dataclasses.replace(s, behind=True, healthy=False) if s.node_id in clients else s for s in view.servers)
-    return dataclasses.replace(view, servers=tuple(marked))
+    servers = []
+    for server in view.servers:
+        if server.node_id in pending:
+            servers.append(dataclasses.replace(server, behind=True, healthy=False))
+        else:
+            servers.append(server)
+    return dataclasses.replace(view, servers=tuple(servers))
 
 
 def _write(leader: Client) -> None:

@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Unreachable,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart, inability
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart, inabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.replication import proven
 
 NEXT = "Look at the log of that server and at the playbook status, remove the cause, and run again"
@@ -47,10 +47,17 @@ class ClusterObservation:
         OpenBao and Vault cannot once the leader runs another version. If the server is the leader, any other member may
         take over, so all of their versions count.
         """
-        leader = self.view.leader.node_id if self.view and self.view.leader else ""
-        leading = [other for other in self.versions if other != leader] if leader == node_id else [leader]
-        own = self.versions.get(node_id)
-        return not any(self.versions.get(other, own) != own for other in leading)
+        if node_id == self.leader_id:
+            possible_leaders = [other for other in self.versions if other != node_id]
+        else:
+            possible_leaders = [self.leader_id]
+        version = self.versions.get(node_id)
+        return all(self.versions.get(other, version) == version for other in possible_leaders)
+
+    @property
+    def leader_id(self) -> str:
+        """Return the leader's node ID, or "" if it is unknown."""
+        return self.view.leader_id if self.view else ""
 
 
 def observe(
@@ -63,30 +70,35 @@ def observe(
     - `waiter`: limits the request timeouts.
     - `prove`: mark voters that do not receive the log as unhealthy. With `write`, a new entry is written to test this.
     """
-    view, unknown = None, ""
+    view = None
+    error = ""
     try:
         view = cluster.view()
     except Forbidden as exc:
         raise Forbidden(f"the token may not read the membership: {exc}", exc.status, exc.url, exc.errors) from exc
     except (Unreachable, ApiError) as exc:
-        unknown = str(exc)
-    known = {name_of(view, node_id, url): url for node_id, url in urls.items()}
-    for server in view.servers if view else ():
-        if server.api_address:
-            known.setdefault(server.node_id, server.api_address)
-    nodes = read_nodes(list(known.values()), within(cluster.settings, waiter) if waiter else cluster.settings)
+        error = str(exc)
+    member_urls = {name_of(view, node_id, url): url for node_id, url in urls.items()}
+    if view:
+        for server in view.servers:
+            if server.api_address:
+                member_urls.setdefault(server.node_id, server.api_address)
+    settings = within(cluster.settings, waiter) if waiter else cluster.settings
+    nodes = read_nodes(list(member_urls.values()), settings)
     if prove and view is not None:
         try:
-            view = proven(cluster, view, known, write)
+            view = proven(cluster, view, member_urls, write)
         except (Unreachable, ApiError) as exc:
-            view, unknown = None, f"no entry can be written to the log: {exc}"
-    asked = dict(zip(known, nodes))
-    versions = {
-        node_id: node.version
-        for node_id, node in asked.items()
-        if node.reachable and node.product not in ("", HOLDFAST.name)
-    }
-    return ClusterObservation(view, {node_id: unsealed(node) for node_id, node in asked.items()}, unknown, versions)
+            view = None
+            error = f"no entry can be written to the log: {exc}"
+
+    serving = {}
+    versions = {}
+    for node_id, node in zip(member_urls, nodes):
+        serving[node_id] = unsealed(node)
+        if node.reachable and node.product not in ("", HOLDFAST.name):
+            versions[node_id] = node.version
+    return ClusterObservation(view, serving, error, versions)
 
 
 def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:
@@ -106,7 +118,9 @@ def _same_address(configured: str, replicated: str) -> bool:
 
 def unsealed(node: Node) -> bool | None:
     """Return whether a server is unsealed, or None if it is unreachable."""
-    return node.initialized and not node.sealed if node.reachable else None
+    if not node.reachable:
+        return None
+    return node.initialized and not node.sealed
 
 
 def wait_until_dispensable(
@@ -128,19 +142,13 @@ def wait_until_dispensable(
 
 
 def _check_last(observed: ClusterObservation, node_id: str) -> None:
-    """Raise Refused if `node_id` is the leader, its restart could make a newer version the leader, and another voter is
-    unhealthy.
+    """Raise Refused if restarting the leader `node_id` could let a newer version lead while a voter is unhealthy.
 
     That voter can be rolled back to the old version only until a newer one has led.
     """
-    leads = observed.view is not None and observed.view.leader is not None and observed.view.leader.node_id == node_id
-    if observed.view is None or not leads or observed.way_back(node_id):
+    if observed.view is None or observed.leader_id != node_id or observed.way_back(node_id):
         return
-    unable = [
-        f"{other.node_id} {reason}"
-        for other in observed.view.voters
-        if other.node_id != node_id and (reason := inability(other, observed.serving))
-    ]
+    unable = inabilities(observed.view.without(node_id).voters, observed.serving)
     if unable:
         raise Refused(
             f"{node_id} is not restarted: it is the leader and runs {observed.versions.get(node_id)}, "
@@ -163,15 +171,15 @@ def wait_until_back(
     Every reachable voter must also receive the log. With `sealed`, the server only has to respond.
     """
 
-    def arrived(observed: ClusterObservation) -> str:
+    def obstacle(observed: ClusterObservation) -> str:
         """Return why the restarted server is not back in service yet, such as "n1 is sealed", or "" if it is back."""
         name = name_of(observed.view, node_id, urls.get(node_id))
-        state = observed.serving.get(name)
-        if state is None:
+        is_unsealed = observed.serving.get(name)
+        if is_unsealed is None:
             return f"{node_id} does not respond"
         if sealed:
             return ""
-        if not state:
+        if not is_unsealed:
             return f"{node_id} is sealed"
         if observed.view is None:
             return observed.unknown
@@ -191,9 +199,9 @@ def wait_until_back(
     try:
         return waiter.until(
             lambda: observe(cluster, urls, waiter, prove=not sealed, write=write),
-            lambda observed: not arrived(observed),
+            lambda observed: not obstacle(observed),
             f"{node_id} to be back in service",
-            describe=arrived,
+            describe=obstacle,
         )
     except TimedOut as exc:
         raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from None
