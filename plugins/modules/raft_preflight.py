@@ -373,6 +373,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, store
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, observe
+from ansible_collections.holdfast.raft.plugins.module_utils._results import Preflight
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks, pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
@@ -380,7 +381,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store impo
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import opens_by_restart
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
 
-SEEN = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
+HOST_FIELDS = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
 ELECTION_WAIT_S = 15.0
 
 
@@ -396,113 +397,230 @@ class Keys(t.NamedTuple):
     interrupted: bool = False
 
 
-def preflight(module: AnsibleModule) -> dict[str, object]:
+def preflight(module: AnsibleModule) -> Preflight:
     preflight_checks.check_libraries()
-    params = module.params
-    hosts = [preflight_checks.Host(**{name: entry[name] for name in SEEN}) for entry in params["hosts"]]
-    leave_sealed = params["leave_sealed"]
-    settings, problem = _settings(module)
-    if not params["recovery"] and all(host.running and not host.restart for host in hosts):
-        settings = dataclasses.replace(settings, recent={})  # The checks and the summary ask the same questions.
-    # A new CA cannot verify the servers' current certificates, so they cannot be queried yet.
-    blind = bool(params["ca_cert"]) and (params["new_ca"] or not os.path.exists(params["ca_cert"]))
-    nodes = {} if blind else {node.url: node for node in read_nodes([host.url for host in hosts], settings)}
-    if params["installs"]:
-        kind = preflight_checks.kind_to_install(params["servers"], nodes.values())
-        preflight_checks.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
-        stopped = [
-            host.url for host in hosts if host.present and not host.running and host.host not in params["opening"]
-        ]
-        preflight_checks.check_reachable(hosts, cut_off(stopped, settings), params["port_advice"])
-    if params["ca_cert"] and not params["new_ca"]:
-        own = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
-        ca_checks.check(own, [_host_certificates(entry, params) for entry in params["hosts"]])
-    certificates_due = _check_certificates(params)
-    work = preflight_checks.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
-    keys = _keys(module)
-    cannot_unseal = work.threshold and (leave_sealed or keys.problem or len(keys.shares) < work.threshold)
-    optional = [entry["host"] for entry in params["hosts"] if entry["new_defaults"] and cannot_unseal]
-    waiting = tuple(host for host in work.restarting if not params["restart"] or host.host in optional)
-    work = dataclasses.replace(work, restarting=tuple(host for host in work.restarting if host not in waiting))
-    if params["recovery"]:
-        work = preflight_checks.work_of_recovery(work, hosts, () if params["installs"] else nodes.values())
-    reason = keys.problem or preflight_checks.shares_problem(work, keys.shares, _key_source(module))
-    settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
-    observed = ClusterObservation(None, {})
-    if params["installs"]:
-        _check_seal(module, list(nodes.values()), settings)
-    if not work.initialized:
-        preflight_checks.check_oldest(params["servers"])
-        _check_init(params, hosts)
-    elif work.restarting or not keys.interrupted:  # raft_bootstrap reports how to recover from an interrupted init
-        preflight_checks.check_shares(work, leave_sealed, reason)
-        if settings.token and not blind:
-            try:
-                observed = _observe_cluster(hosts, settings, patient=bool(work.restarting and not work.sealed))
-            except Forbidden as exc:
-                problem = f"{exc}{_module.token_source(module)}"
-        if work.restarting or work.joining or params["recovery"]:
-            preflight_checks.check_token(
-                work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_key_source(module)}")
-            )
-        if not reason and observed.view is not None and work.threshold and work.needing_shares(leave_sealed):
-            foreign = (
-                share_checks.prove_keys(
-                    Cluster([host.url for host in hosts], settings).leader(), keys.shares
-                ).shares.status
-                == "wrong"
-            )
-            preflight_checks.check_shares(
-                work,
-                leave_sealed,
-                f"those in {_key_source(module)} do not open the cluster's root key" if foreign else "",
-            )
-        audited = params["audit"] and preflight_checks.kind_to_install(params["servers"], ()) == HOLDFAST.name
-        if audited and observed.view is not None and (work.restarting or work.joining or work.sealed or waiting):
-            preflight_checks.check_audit(Cluster([host.url for host in hosts], settings).leader())
-        if params["audit_devices"]:
-            changing = bool(work.restarting or work.joining or work.sealed or waiting)
-            _check_audit_devices(module, Cluster([host.url for host in hosts], settings), observed, changing)
-        if not blind and not params["recovery"]:
-            if params["installs"]:
-                preflight_checks.check_identities(hosts, nodes, observed)
+    run = PlannedRun(module)
+    run.read_servers()
+    run.check_installation()
+    run.check_certificates()
+    run.find_work()
+    run.read_keys()
+    run.postpone_restarts()
+    run.plan_recovery()
+    run.check_seal()
+
+    if not run.work.initialized:
+        run.check_new_cluster()
+    elif run.work.restarting or not run.keys.interrupted:  # raft_bootstrap explains an interrupted initialisation.
+        run.check_shares_available()
+        run.read_membership()
+        run.check_token()
+        run.check_shares_fit()
+        run.check_audit()
+        run.check_joins_and_restarts()
+    return run.result()
+
+
+class PlannedRun:
+    """The state that the steps of `preflight` share. Each check raises Refused if the run could not complete."""
+
+    def __init__(self, module: AnsibleModule) -> None:
+        self.module = module
+        self.params = module.params
+        self.hosts = [_host(entry) for entry in self.params["hosts"]]
+        self.urls = [host.url for host in self.hosts]
+        self.leave_sealed: bool = self.params["leave_sealed"]
+        self.settings, self.token_problem = _settings(module)
+
+        ca_cert = self.params["ca_cert"]
+        self.lacks_ca = bool(ca_cert) and not os.path.exists(ca_cert)
+        replaces_ca = bool(ca_cert) and self.params["new_ca"]
+        # A new CA cannot verify the servers' current certificates, so they cannot be queried yet.
+        self.can_query = not (self.lacks_ca or replaces_ca)
+
+        # The steps fill these in.
+        self.nodes: dict[str, Node] = {}
+        self.certificates_due = False
+        self.work = preflight_checks.Work(initialized=False)
+        self.keys = Keys([])
+        self.shares_problem = ""
+        self.postponed: list[preflight_checks.Host] = []
+        self.observed = ClusterObservation(None, {})
+
+    def read_servers(self) -> None:
+        is_up_to_date = all(host.running and not host.restart for host in self.hosts)
+        if is_up_to_date and not self.params["recovery"]:
+            # The checks and the summary ask the same questions.
+            self.settings = dataclasses.replace(self.settings, recent={})
+        if self.can_query:
+            self.nodes = {node.url: node for node in read_nodes(self.urls, self.settings)}
+
+    def check_installation(self) -> None:
+        """Check the product and version to install, and that its addresses are free and can be reached."""
+        if not self.params["installs"]:
+            return
+        product = preflight_checks.kind_to_install(self.params["servers"], self.nodes.values())
+        other_programs = strangers(self.urls, self.settings, self.nodes, product)
+        preflight_checks.check_servers(self.hosts, other_programs, product)
+
+        stopped_hosts = [host for host in self.hosts if host.present and not host.running]
+        urls = [host.url for host in stopped_hosts if host.host not in self.params["opening"]]
+        preflight_checks.check_reachable(self.hosts, cut_off(urls, self.settings), self.params["port_advice"])
+
+    def check_certificates(self) -> None:
+        params = self.params
+        if params["ca_cert"] and not params["new_ca"]:
+            ca = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
+            certificates = [_host_certificates(entry, params) for entry in params["hosts"]]
+            ca_checks.check(ca, certificates)
+        self.certificates_due = _check_certificates(params)
+
+    def find_work(self) -> None:
+        self.work = preflight_checks.work_of(self.hosts, self.nodes, no_ca=self.lacks_ca)
+
+    def read_keys(self) -> None:
+        """Read the unseal keys. Without another token, use the one that is stored with them."""
+        self.keys = _keys(self.module)
+        self.shares_problem = self.keys.problem
+        if not self.shares_problem:
+            self.shares_problem = preflight_checks.shares_problem(self.work, self.keys.shares, _key_source(self.module))
+        if not self.settings.token:
+            self.settings = dataclasses.replace(self.settings, token=self.keys.token)
+
+    def postpone_restarts(self) -> None:
+        """Set aside restarts that are switched off, or that only bring new defaults and would leave a server sealed."""
+        lacks_keys = self.keys.problem or len(self.keys.shares) < self.work.threshold
+        optional_hosts = []
+        if self.work.threshold and (self.leave_sealed or lacks_keys):
+            optional_hosts = [entry["host"] for entry in self.params["hosts"] if entry["new_defaults"]]
+
+        restarting = []
+        for host in self.work.restarting:
+            if self.params["restart"] and host.host not in optional_hosts:
+                restarting.append(host)
             else:
-                hosts, work = preflight_checks.with_member_ids(hosts, work, observed)
-            preflight_checks.check_joins(work, observed, leave_sealed)
-            preflight_checks.check_restarts(work, hosts, observed, leave_sealed)
-    settled = preflight_checks.is_settled(work, hosts, observed)
-    return {
-        "changed": False,
-        "initialized": work.initialized,
-        "settled": settled,
-        "has_leader": any(node.is_leader for node in nodes.values()),
-        "versions": sorted({node.version for node in nodes.values() if node.initialized and node.version}),
-        "certificates_due": certificates_due,
-        **({"info": info.read(list(nodes), settings)} if settled else {}),
-        "restarting": [host.host for host in preflight_checks.leader_last(work.restarting, observed)],
-        "waiting": [host.host for host in preflight_checks.leader_last(waiting, observed)],
-        "stuck": [
-            host.host
-            for host in work.restarting
-            if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
-        ],
-        "failing_seal": [
-            host.host for host in hosts if (node := nodes.get(host.url)) and node.seal_warning and not node.sealed
-        ],
-        "unsealing": [host.host for host in work.sealed],
-        "joining": [host.host for host in work.joining],
-        "called": {} if params["installs"] else {host.host: host.node_id for host in hosts},
-        "shares": not reason or keys.interrupted or not work.threshold,
-        "automatic": work.initialized and preflight_checks.seal_type(nodes.values()) != preflight_checks.SHAMIR,
-        "seal_type": preflight_checks.seal_type(nodes.values()),
-        "token": bool(settings.token and not problem),
-        "fresh": [host.host for host in work.fresh],
-        "asked": [
-            host.url
-            for host in hosts
-            if host.present and not preflight_checks.is_silent(host, nodes, (*work.restarting, *waiting))
-        ],
-    }
+                self.postponed.append(host)
+        self.work = dataclasses.replace(self.work, restarting=tuple(restarting))
+
+    def plan_recovery(self) -> None:
+        """Replace the work with that of a quorum recovery, if the run is one."""
+        if self.params["recovery"]:
+            unmanaged_nodes = () if self.params["installs"] else self.nodes.values()
+            self.work = preflight_checks.work_of_recovery(self.work, self.hosts, unmanaged_nodes)
+
+    def check_seal(self) -> None:
+        if self.params["installs"]:
+            _check_seal(self.module, list(self.nodes.values()), self.settings)
+
+    def check_new_cluster(self) -> None:
+        preflight_checks.check_oldest(self.params["servers"])
+        _check_init(self.params, self.hosts)
+
+    def check_shares_available(self) -> None:
+        preflight_checks.check_shares(self.work, self.leave_sealed, self.shares_problem)
+
+    def read_membership(self) -> None:
+        if not self.settings.token or not self.can_query:
+            return
+        patient = bool(self.work.restarting and not self.work.sealed)
+        try:
+            self.observed = _observe_cluster(self._cluster(), self.hosts, patient)
+        except Forbidden as exc:
+            self.token_problem = f"{exc}{_module.token_source(self.module)}"
+
+    def check_token(self) -> None:
+        needs_token = self.work.restarting or self.work.joining or self.params["recovery"]
+        if not needs_token:
+            return
+        problem = self.token_problem
+        if not problem and not self.settings.token:
+            problem = f"there is no token in {_key_source(self.module)}"
+        preflight_checks.check_token(self.work, self.leave_sealed, problem)
+
+    def check_shares_fit(self) -> None:
+        """Check that the unseal keys belong to this cluster, if the run needs them."""
+        if self.shares_problem or self.observed.view is None:
+            return
+        if not self.work.threshold or not self.work.needing_shares(self.leave_sealed):
+            return
+        proofs = share_checks.prove_keys(self._cluster().leader(), self.keys.shares)
+        if proofs.shares.status == "wrong":
+            problem = f"those in {_key_source(self.module)} do not open the cluster's root key"
+            preflight_checks.check_shares(self.work, self.leave_sealed, problem)
+
+    def check_audit(self) -> None:
+        changing = bool(self.work.restarting or self.work.joining or self.work.sealed or self.postponed)
+        if self.params["audit"]:
+            product = preflight_checks.kind_to_install(self.params["servers"], ())
+            if product == HOLDFAST.name and self.observed.view is not None and changing:
+                preflight_checks.check_audit(self._cluster().leader())
+        if self.params["audit_devices"]:
+            _check_audit_devices(self.module, self._cluster(), self.observed, changing)
+
+    def check_joins_and_restarts(self) -> None:
+        """Match the hosts with the members, and check that each join can succeed and each restart is safe."""
+        if not self.can_query or self.params["recovery"]:
+            return
+        if self.params["installs"]:
+            preflight_checks.check_identities(self.hosts, self.nodes, self.observed)
+        else:
+            self.hosts, self.work = preflight_checks.with_member_ids(self.hosts, self.work, self.observed)
+        preflight_checks.check_joins(self.work, self.observed, self.leave_sealed)
+        preflight_checks.check_restarts(self.work, self.hosts, self.observed, self.leave_sealed)
+
+    def result(self) -> Preflight:
+        work = self.work
+        nodes = self.nodes.values()
+        seal_type = preflight_checks.seal_type(nodes)
+        versions = {node.version for node in nodes if node.initialized and node.version}
+        stuck_urls = {node.url for node in nodes if node.sealed and opens_by_restart(node)}
+        failing_seal_urls = {node.url for node in nodes if node.seal_warning and not node.sealed}
+        member_ids = {}
+        if not self.params["installs"]:
+            member_ids = {host.host: host.node_id for host in self.hosts}
+
+        result: Preflight = {
+            "changed": False,
+            "initialized": work.initialized,
+            "settled": preflight_checks.is_settled(work, self.hosts, self.observed),
+            "has_leader": any(node.is_leader for node in nodes),
+            "versions": sorted(versions),
+            "certificates_due": self.certificates_due,
+            "restarting": _names(preflight_checks.leader_last(work.restarting, self.observed)),
+            "waiting": _names(preflight_checks.leader_last(self.postponed, self.observed)),
+            "stuck": [host.host for host in work.restarting if host.url in stuck_urls],
+            "failing_seal": [host.host for host in self.hosts if host.url in failing_seal_urls],
+            "unsealing": _names(work.sealed),
+            "joining": _names(work.joining),
+            "called": member_ids,
+            "shares": not self.shares_problem or self.keys.interrupted or not work.threshold,
+            "automatic": work.initialized and seal_type != preflight_checks.SHAMIR,
+            "seal_type": seal_type,
+            "token": bool(self.settings.token and not self.token_problem),
+            "fresh": _names(work.fresh),
+            "asked": self._usable_urls(),
+        }
+        if result["settled"]:
+            result["info"] = info.read(list(self.nodes), self.settings)
+        return result
+
+    def _usable_urls(self) -> list[str]:
+        """Return the API addresses of the run's hosts, except those that respond only after a restart."""
+        outdated = [*self.work.restarting, *self.postponed]
+        present = [host for host in self.hosts if host.present]
+        return [host.url for host in present if not preflight_checks.is_silent(host, self.nodes, outdated)]
+
+    def _cluster(self) -> Cluster:
+        return Cluster(self.urls, self.settings)
+
+
+def _host(entry: dict[str, t.Any]) -> preflight_checks.Host:
+    fields = {name: entry[name] for name in HOST_FIELDS}
+    return preflight_checks.Host(**fields)
+
+
+def _names(hosts: t.Iterable[preflight_checks.Host]) -> list[str]:
+    return [host.host for host in hosts]
 
 
 def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> None:
@@ -514,44 +632,47 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
                 f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; "
                 f"{preflight_checks.UNCHANGED}"
             )
-    changed = [
-        entry["seal"]["wanted"] for entry in hosts if entry["seal"]["wanted"] not in (None, entry["seal"]["configured"])
-    ]
+    seals = [entry["seal"] for entry in hosts]
+    changed = [seal["wanted"] for seal in seals if seal["wanted"] not in (None, seal["configured"])]
     configured = [entry["seal"]["configured"] for entry in hosts if entry["state"]]
     if not changed or not configured:
         return
-    leading = next((node for node in nodes if node.reachable and node.is_leader), None)
-    leader = Client(leading.url, settings) if leading and settings.token else None
-    state = present_state(leader) if leader else None
-    seal_type = preflight_checks.seal_type(node for node in nodes if not node.migrates)
-    protection = blocks.Protection(state.seal_type, state.seal_key_id) if state else blocks.Protection(seal_type)
+
+    leader_node = preflight_checks.leader_among(nodes)
+    leader = None
+    state = None
+    if leader_node and settings.token:
+        leader = Client(leader_node.url, settings)
+        state = present_state(leader)
+    if state:
+        protection = blocks.Protection(state.seal_type, state.seal_key_id)
+    else:
+        seal_type = preflight_checks.seal_type(node for node in nodes if not node.migrates)
+        protection = blocks.Protection(seal_type)
+
     for wanted in changed:
-        if fault := blocks.change_error(wanted, configured, protection, module.params["force_seal"]):
-            raise Refused(f"{fault}. Nothing was changed")
-    if (
-        leader
-        and leading
-        and leading.product == HOLDFAST.name
-        and any(blocks.enabled(wanted) != "shamir" for wanted in changed)
-    ):
-        preflight_checks.check_auto_unseal(leader)
+        problem = blocks.change_error(wanted, configured, protection, module.params["force_seal"])
+        if problem:
+            raise Refused(f"{problem}. Nothing was changed")
+    if leader and leader_node and leader_node.product == HOLDFAST.name:
+        if any(blocks.enabled(wanted) != "shamir" for wanted in changed):
+            preflight_checks.check_auto_unseal(leader)
 
 
 def _check_audit_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObservation, changing: bool) -> None:
     """Refuse an audit device that conflicts with an enabled one, before a server starts with it."""
     params = module.params
-    wanted, product = (
-        _audit.devices_in(json.loads(params["audit_devices"])),
-        KINDS[preflight_checks.kind_to_install(params["servers"], ())],
-    )
+    wanted = _audit.devices_in(json.loads(params["audit_devices"]))
+    product = KINDS[preflight_checks.kind_to_install(params["servers"], ())]
     if all(device.declare for device in wanted) and (product == HOLDFAST or not changing):
         return
-    blocks = {
-        entry["node_id"]: entry["audit_blocks"] for entry in params["hosts"] if entry["state"] and entry["audit_blocks"]
-    }
+    audit_blocks = {}
+    for entry in params["hosts"]:
+        if entry["state"] and entry["audit_blocks"]:
+            audit_blocks[entry["node_id"]] = entry["audit_blocks"]
     if observed.view is None or observed.view.leader is None:
         if product == OPENBAO and not params["force_seal"]:
-            audit_checks.check_without_leader(blocks)
+            audit_checks.check_without_leader(audit_blocks)
         return
     try:
         enabled = cluster.leader().get("sys/audit").data
@@ -561,7 +682,7 @@ def _check_audit_devices(module: AnsibleModule, cluster: Cluster, observed: Clus
             "device stops OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
         )
         return
-    for warning in audit_checks.compare(wanted, product, enabled, blocks, observed.view.leader.node_id):
+    for warning in audit_checks.compare(wanted, product, enabled, audit_blocks, observed.view.leader.node_id):
         module.warn(warning)
 
 
@@ -577,36 +698,39 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
         raise
     except RaftError as exc:
         raise Refused(f"{exc}; {preflight_checks.UNCHANGED}") from None
-    if params["certificate_dir"]:
-        # A run that installs nothing gives no certificate to a host that does not already have one from us.
-        present = [
-            entry for entry in params["hosts"] if entry["present"] and (params["installs"] or entry["certificate"])
-        ]
-        ca_checks.check_there(
-            [_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options]
-        )
-        if not params["new_ca"] and not params["older_certificates"]:
-            remade = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
-            new_keys = bool(options) and boolean(options.get("new_keys") or False)
-            ca_checks.check_newest(
-                params["ca_cert"] or "", [_host_certificates(entry, params) for entry in present], remade, new_keys
-            )
+    if not params["certificate_dir"]:
+        return bool(due)
+
+    present = [entry for entry in params["hosts"] if entry["present"]]
+    if not params["installs"]:
+        # Such a run gives no certificate to a host that does not already have one from us.
+        present = [entry for entry in present if entry["certificate"]]
+    supplied = [_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options]
+    ca_checks.check_there(supplied)
+
+    if not params["new_ca"] and not params["older_certificates"]:
+        reissued = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
+        new_keys = bool(options) and boolean(options.get("new_keys") or False)
+        certificates = [_host_certificates(entry, params) for entry in present]
+        ca_checks.check_newest(params["ca_cert"] or "", certificates, reissued, new_keys)
     return bool(due)
 
 
 def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) -> None:
     """Raise Refused if raft_bootstrap would fail to initialise a new cluster or to store its keys."""
     try:
-        keys = [pgp.public_key(path) for path in params["pgp_key_files"] or ()]
-        seal_init.check_numbers(len(keys) or params["secret_shares"], params["secret_threshold"])
-        if keys and params["share_dir"]:
+        public_keys = [pgp.public_key(path) for path in params["pgp_key_files"] or ()]
+        seal_init.check_numbers(len(public_keys) or params["secret_shares"], params["secret_threshold"])
+        if public_keys and params["share_dir"]:
             pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
-        held = shares_in(CommandKeyStore(params["shares_command"]).read()) if params["shares_command"] else []
+        stored_shares = []
+        if params["shares_command"]:
+            stored_shares = shares_in(CommandKeyStore(params["shares_command"]).read())
     except RaftError as exc:
         raise Refused(
             f"no server is initialised, and a new cluster cannot be initialised: {exc}; {preflight_checks.UNCHANGED}"
         ) from None
-    if held and not params["ha_storage"]:
+    if stored_shares and not params["ha_storage"]:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never "
             f"overwritten. They may be another cluster's; {preflight_checks.UNCHANGED}"
@@ -620,34 +744,43 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
             raise Refused(f"no server is initialised, and {obstacle}; {preflight_checks.UNCHANGED}")
 
 
-def _observe_cluster(hosts: list[preflight_checks.Host], settings: Settings, patient: bool) -> ClusterObservation:
+def _observe_cluster(cluster: Cluster, hosts: list[preflight_checks.Host], patient: bool) -> ClusterObservation:
     """Observe the cluster.
 
     With `patient`, wait for an election to finish and for autopilot to learn the voters' health.
     """
-    cluster, seen = Cluster([host.url for host in hosts], settings), []
+    urls = {host.node_id: host.url for host in hosts}
+    timeout = ELECTION_WAIT_S if patient else 0.0
+    observations = []
 
     def read() -> ClusterObservation:
-        seen.append(observe(cluster, {host.node_id: host.url for host in hosts}))
-        return seen[-1]
+        observations.append(observe(cluster, urls))
+        return observations[-1]
 
-    def known(observed: ClusterObservation) -> bool:
+    def shows_health(observed: ClusterObservation) -> bool:
         return observed.view is not None and all(server.healthy is not None for server in observed.view.voters)
 
     try:
-        return Waiter(ELECTION_WAIT_S if patient else 0.0).until(read, known, "the state of the cluster")
+        return Waiter(timeout).until(read, shows_health, "the state of the cluster")
     except TimedOut:
-        return seen[-1]
+        return observations[-1]
 
 
 def _host_certificates(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:
     directory = params["certificate_dir"]
-    here = {
-        ending: os.path.join(directory, f"{entry['host']}.{ending}") if directory else "" for ending in ("pem", "key")
-    }
-    own, key = entry["tls_cert"] or here["pem"], entry["tls_key"] or here["key"]
+    certificate_file = entry["tls_cert"] or ""
+    key_file = entry["tls_key"] or ""
+    if directory:
+        certificate_file = certificate_file or os.path.join(directory, f"{entry['host']}.pem")
+        key_file = key_file or os.path.join(directory, f"{entry['host']}.key")
     return ca_checks.HostCertificates(
-        **{name: entry[name] for name in ("host", "url", "ca", "certificate", "state")}, own=own, key=key
+        host=entry["host"],
+        url=entry["url"],
+        ca=entry["ca"],
+        certificate=entry["certificate"],
+        state=entry["state"],
+        own=certificate_file,
+        key=key_file,
     )
 
 
@@ -656,13 +789,13 @@ def _settings(module: AnsibleModule) -> tuple[Settings, str]:
 
     Unauthenticated requests work either way.
     """
-    given = [entry["url"] for entry in module.params["hosts"]]
+    urls = [entry["url"] for entry in module.params["hosts"]]
     try:
-        return _module.settings_of(module, needs_token=False, given=given), ""
+        return _module.settings_of(module, needs_token=False, given=urls), ""
     except KeyStoreError as exc:
         problem = str(exc)
     module.params.update(token=None, token_file=None, token_command=None)
-    return _module.settings_of(module, needs_token=False, given=given), problem
+    return _module.settings_of(module, needs_token=False, given=urls), problem
 
 
 def _keys(module: AnsibleModule) -> Keys:
@@ -673,22 +806,36 @@ def _keys(module: AnsibleModule) -> Keys:
     path = module.params["shares_file"]
     try:
         if path and not os.path.lexists(path):
-            key_store = FileKeyStore(path)
-            content = key_store.read()
-            shares, token = shares_in(content), token_in(content) if content else None
-            _module.mask(module, [*shares, *([token] if token else [])])
-            return Keys(
-                shares, "" if shares else f"{path} does not exist", token, key_store.interrupted() and not shares
-            )
+            return _pending_keys(module, path)
         shares = _module.shares_of(module)
     except KeyStoreError as exc:
         return Keys([], str(exc))
-    return Keys(shares, "" if shares else "no source for them was given")
+    if not shares:
+        return Keys([], "no source for them was given")
+    return Keys(shares)
+
+
+def _pending_keys(module: AnsibleModule, path: str) -> Keys:
+    """Read what an interrupted run has left of the key file `path`, which does not exist."""
+    key_store = FileKeyStore(path)
+    content = key_store.read()
+    shares = shares_in(content)
+    token = token_in(content) if content else None
+    _module.mask(module, shares)
+    if token:
+        _module.mask(module, [token])
+    interrupted = key_store.interrupted() and not shares
+    problem = "" if shares else f"{path} does not exist"
+    return Keys(shares, problem, token, interrupted)
 
 
 def _key_source(module: AnsibleModule) -> str:
     params = module.params
-    return str(params["shares_file"] or (params["shares_command"] or ["the option shares"])[0])
+    if params["shares_file"]:
+        return str(params["shares_file"])
+    if params["shares_command"]:
+        return str(params["shares_command"][0])
+    return "the option shares"
 
 
 def main() -> None:
@@ -696,12 +843,16 @@ def main() -> None:
         "host": {"type": "str", "required": True},
         "node_id": {"type": "str", "required": True},
         "url": {"type": "str", "required": True},
-        **{
-            name: {"type": "bool", "default": False}
-            for name in ("non_voter", "present", "running", "state", "restart", "new_defaults")
-        },
-        **{name: {"type": "str", "default": ""} for name in ("ca", "certificate")},
-        **{name: {"type": "path", "no_log": False} for name in ("tls_cert", "tls_key")},
+        "non_voter": {"type": "bool", "default": False},
+        "present": {"type": "bool", "default": False},
+        "running": {"type": "bool", "default": False},
+        "state": {"type": "bool", "default": False},
+        "restart": {"type": "bool", "default": False},
+        "new_defaults": {"type": "bool", "default": False},
+        "ca": {"type": "str", "default": ""},
+        "certificate": {"type": "str", "default": ""},
+        "tls_cert": {"type": "path", "no_log": False},
+        "tls_key": {"type": "path", "no_log": False},
         "seal": {"type": "dict"},
         "audit_blocks": {"type": "dict"},
     }

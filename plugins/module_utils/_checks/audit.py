@@ -28,11 +28,17 @@ def compare(
     sys/audit does not say where a device came from. But a leader removes each declared device that it has no block for,
     so all others came through the API. If the leader's host is not in the run, the other hosts stand in for it.
     """
-    known = [blocks[leader]] if leader in blocks else list(blocks.values())
-    declared = {path for host in known for path in host["configured"]}
-    _audit.check_unchanged([device for device in wanted if not (device.declare and product.declares_audit)], enabled)
+    inspected_hosts = [blocks[leader]] if leader in blocks else list(blocks.values())
+    declared: set[str] = set()
+    for host in inspected_hosts:
+        declared.update(host["configured"])
+    api_devices = [device for device in wanted if not (device.declare and product.declares_audit)]
+    _audit.check_unchanged(api_devices, enabled)
+    if not product.declares_audit:
+        return []
+
     warnings = []
-    for device in wanted if product.declares_audit else ():
+    for device in wanted:
         path = f"{device.path}/"
         if not device.declare and (path not in enabled or path in declared):
             warnings.append(
@@ -40,14 +46,13 @@ def compare(
                 "API. Unless a migration or a restore is about to bring it, remove declare: false from holdfast_audit"
             )
         elif device.declare and product == OPENBAO:
-            if fault := _audit.clash(device, enabled, declared if known else enabled):
-                limit = (
-                    ""
-                    if leader in blocks
-                    else ". If the leader's configuration declares it, include that host in the run instead"
-                )
-                raise Refused(f"{fault}{limit}. Nothing was changed")
-            if path in enabled and not known:
+            maybe_declared = declared if inspected_hosts else enabled
+            conflict = _audit.clash(device, enabled, maybe_declared)
+            if conflict:
+                if leader not in blocks:
+                    conflict += ". If the leader's configuration declares it, include that host in the run instead"
+                raise Refused(f"{conflict}. Nothing was changed")
+            if path in enabled and not inspected_hosts:
                 warnings.append(
                     f"no host in this run shows whether the audit device {path} was enabled through the API. If it "
                     "was, these servers cannot become the leader. Run again without --limit"
@@ -58,7 +63,10 @@ def compare(
 def check_without_leader(blocks: Blocks) -> None:
     """Refuse a block that no OpenBao server has yet, while it cannot be compared with the enabled devices."""
     added = [set(host["added"]) for host in blocks.values()]
-    if added and (paths := set.intersection(*added)):
+    if not added:
+        return
+    paths = set.intersection(*added)
+    if paths:
         raise Refused(
             f"holdfast_audit adds or changes the audit device {', '.join(sorted(paths))}, and the enabled devices "
             "cannot be read without a leader and a token. A conflict with them would keep OpenBao from electing a "

@@ -88,16 +88,25 @@ class Work:
 
     def needing_shares(self, leave_sealed: bool) -> list[Host]:
         """Return the hosts that need unseal keys. With `leave_sealed`, someone else unseals, so there are none."""
-        return [] if leave_sealed else list(dict.fromkeys([*self.restarting, *self.sealed, *self.joining]))
+        if leave_sealed:
+            return []
+        return list(dict.fromkeys([*self.restarting, *self.sealed, *self.joining]))
 
     def described(self, leave_sealed: bool) -> str:
-        """Return a text that lists the hosts that need unseal keys by reason, such as "n1 to be restarted; n2 to
-        join".
-        """
-        parts = [("to be restarted", self.restarting), ("sealed or stopped", self.sealed), ("to join", self.joining)]
-        wanted = self.needing_shares(leave_sealed)
-        named = [(words, [host.host for host in hosts if host in wanted]) for words, hosts in parts]
-        return "; ".join(f"{', '.join(hosts)} {words}" for words, hosts in named if hosts)
+        """List the hosts that need unseal keys by reason, such as "n1 to be restarted; n2 to join"."""
+        if leave_sealed:
+            return ""
+        hosts_by_reason = {
+            "to be restarted": self.restarting,
+            "sealed or stopped": self.sealed,
+            "to join": self.joining,
+        }
+        parts = []
+        for reason, hosts in hosts_by_reason.items():
+            if hosts:
+                names = ", ".join(host.host for host in hosts)
+                parts.append(f"{names} {reason}")
+        return "; ".join(parts)
 
 
 def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = False) -> Work:
@@ -108,15 +117,13 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
 
     Raises Refused if the run would create a new cluster although a host outside the run may already have one.
     """
-    answers = [node for node in nodes.values() if node.reachable and node.initialized]
-    initialized = bool(answers) or any(host.state for host in hosts)
+    initialized_nodes = [node for node in nodes.values() if node.reachable and node.initialized]
+    initialized = bool(initialized_nodes) or any(host.state for host in hosts)
     present = [host for host in hosts if host.present]
     if not initialized:
-        silent = [
-            host.host
-            for host in hosts
-            if not host.present and (no_ca or (host.url in nodes and not nodes[host.url].reachable))
-        ]
+        unreachable_urls = {url for url, node in nodes.items() if not node.reachable}
+        absent = [host for host in hosts if not host.present]
+        silent = [host.host for host in absent if no_ca or host.url in unreachable_urls]
         if present and silent:
             raise Refused(
                 f"{', '.join(silent)} of the inventory group do not respond and take no part in this run, so it is not "
@@ -124,29 +131,50 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
                 "without --limit, and take hosts that are lost out of the group"
             )
         return Work(False, fresh=tuple(host for host in present if host.restart))
-    automatic = bool(answers) and all(node.seal_type not in ("", SHAMIR) for node in answers)
+
     restarting: list[Host] = []
     sealed: list[Host] = []
     joining: list[Host] = []
     fresh: list[Host] = []
     for host in present:
         node = nodes.get(host.url)
-        answer = node if node is not None and node.reachable else None
-        # With ha_storage, every server reports that it is initialised as soon as the storage is.
-        empty = not answer.initialized if answer and not answer.shared else not host.state
-        if empty:
+        is_empty = not host.state
+        is_sealed = not host.running
+        if node is not None and node.reachable:
+            is_sealed = node.sealed
+            # With ha_storage, every server reports that it is initialised as soon as the storage is.
+            if not node.shared:
+                is_empty = not node.initialized
+
+        if is_empty:
             joining.append(host)
-        elif answer.sealed if answer else not host.running:
+        elif is_sealed:
             sealed.append(host)
-        if host.restart:
-            (fresh if empty else restarting).append(host)
-    threshold = 0 if automatic else max((node.threshold for node in answers), default=1) or 1
-    unformed = (
-        bool(answers)
-        and all(node.shared for node in answers)
-        and all(host.present and not host.state for host in hosts)
+        if host.restart and is_empty:
+            fresh.append(host)
+        elif host.restart:
+            restarting.append(host)
+
+    in_database = bool(initialized_nodes) and all(node.shared for node in initialized_nodes)
+    all_empty = all(host.present and not host.state for host in hosts)
+    return Work(
+        initialized=True,
+        restarting=tuple(restarting),
+        sealed=tuple(sealed),
+        joining=tuple(joining),
+        fresh=tuple(fresh),
+        threshold=_threshold(initialized_nodes),
+        unformed=in_database and all_empty,
     )
-    return Work(True, tuple(restarting), tuple(sealed), tuple(joining), tuple(fresh), threshold, unformed)
+
+
+def _threshold(nodes: t.Sequence[Node]) -> int:
+    """Return the number of keys that unseal these servers: 0 with auto-unseal, and 1 if it is unknown."""
+    if not nodes:
+        return 1
+    if all(node.seal_type not in ("", SHAMIR) for node in nodes):
+        return 0
+    return max(node.threshold for node in nodes) or 1
 
 
 def work_of_recovery(work: Work, hosts: t.Sequence[Host], unmanaged: t.Iterable[Node]) -> Work:
@@ -154,9 +182,11 @@ def work_of_recovery(work: Work, hosts: t.Sequence[Host], unmanaged: t.Iterable[
 
     Raises Refused if the certificate of an `unmanaged` server is not trusted, because the run cannot replace it.
     """
-    if untrusted := [node.error for node in unmanaged if node.untrusted]:
+    untrusted = [node.error for node in unmanaged if node.untrusted]
+    if untrusted:
         raise Refused(f"{'; '.join(untrusted)}; {UNCHANGED}. The recovery needs the API, so correct that first")
-    sealed, joining = (tuple(host for host in hosts if host.state == has_data) for has_data in (True, False))
+    sealed = tuple(host for host in hosts if host.state)
+    joining = tuple(host for host in hosts if not host.state)
     return Work(True, sealed=sealed, joining=joining, threshold=work.threshold)
 
 
@@ -165,8 +195,21 @@ def seal_type(nodes: t.Iterable[Node]) -> str:
 
     Return "" if they differ, none responds or a migration is pending.
     """
-    types = {"" if node.migrates else node.seal_type for node in nodes if node.reachable and node.initialized}
+    types = set()
+    for node in nodes:
+        if node.reachable and node.initialized:
+            if node.migrates:
+                return ""
+            types.add(node.seal_type)
     return types.pop() if len(types) == 1 else ""
+
+
+def leader_among(nodes: t.Iterable[Node]) -> Node | None:
+    """Return the first server that reports that it is the leader, or None."""
+    for node in nodes:
+        if node.reachable and node.is_leader:
+            return node
+    return None
 
 
 def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host]) -> bool:
@@ -181,17 +224,15 @@ def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
     Raises Refused if the products differ, or if a version is older than the leader's. OpenBao and Vault cannot read
     data that a newer version wrote.
     """
-    leading = next((node for node in nodes if node.reachable and node.is_leader), None)
-    for kind, _blank, version in (server.partition(" ") for server in servers):
-        if (
-            version
-            and leading
-            and leading.product == kind
-            and version_numbers(leading.version) > version_numbers(version)
-        ):
+    leader = leader_among(nodes)
+    for server in servers:
+        kind, _blank, version = server.partition(" ")
+        if not version or leader is None or leader.product != kind:
+            continue
+        if version_numbers(leader.version) > version_numbers(version):
             raise Refused(
-                f"holdfast_release is {kind} {version}, but the leader runs {leading.version}, which no older version "
-                f"can follow; {UNCHANGED}. Set it to a release of {leading.version} or later. To roll back, restore a "
+                f"holdfast_release is {kind} {version}, but the leader runs {leader.version}, which no older version "
+                f"can follow; {UNCHANGED}. Set it to a release of {leader.version} or later. To roll back, restore a "
                 f"snapshot from before the upgrade into a new cluster of {version}"
             )
     kinds = sorted({server.partition(" ")[0] for server in servers}) or [HOLDFAST.name]
@@ -208,11 +249,13 @@ def check_oldest(servers: t.Sequence[str]) -> None:
 
     Existing clusters are exempt, so that they can be upgraded.
     """
-    for name, _blank, version in (server.partition(" ") for server in servers):
+    for server in servers:
+        name, _blank, version = server.partition(" ")
         if version and version_numbers(version) < KINDS[name].oldest:
+            oldest = ".".join(map(str, KINDS[name].oldest))
             raise Refused(
                 f"holdfast_release is {name} {version}, and a new cluster needs "
-                f"{'.'.join(map(str, KINDS[name].oldest))} or later; {UNCHANGED}. Use a newer release file"
+                f"{oldest} or later; {UNCHANGED}. Use a newer release file"
             )
 
 
@@ -222,12 +265,13 @@ def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind:
     The run would install a server next to it, which would take over its port at its next restart. `strangers` maps each
     such URL to a description.
     """
-    found = [f"{strangers[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in strangers]
-    if found:
+    clashes = [f"{strangers[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in strangers]
+    if clashes:
         raise Refused(
-            f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work with "
-            f"existing OpenBao and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to their "
-            f"systemd unit. To install new servers of {kind} next to them, use other ports (holdfast_node_api_addr)"
+            f"{', '.join(clashes)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work "
+            f"with existing OpenBao and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to "
+            f"their systemd unit. To install new servers of {kind} next to them, use other ports "
+            "(holdfast_node_api_addr)"
         )
 
 
@@ -243,13 +287,16 @@ def check_reachable(
 
     `advice` says for each host with a firewall how to open its port.
     """
-    commands = "".join(
-        f"\n{advice[host.host]}" for host in hosts if advice and host.host in advice and host.url in unreached
-    )
-    found = [f"{host.url} of {host.host} ({unreached[host.url]})" for host in hosts if host.url in unreached]
-    if found:
+    failures = []
+    commands = ""
+    for host in hosts:
+        if host.url in unreached:
+            failures.append(f"{host.url} of {host.host} ({unreached[host.url]})")
+            if advice and host.host in advice:
+                commands += f"\n{advice[host.host]}"
+    if failures:
         raise Refused(
-            f"this controller cannot reach {', '.join(found)}; {outcome}. The playbooks call each server's API "
+            f"this controller cannot reach {', '.join(failures)}; {outcome}. The playbooks call each server's API "
             "directly from the controller, not through SSH: open its port, run them on a machine that reaches it, such "
             f"as the jump host, or set another address (holdfast_node_api_addr){commands}"
         )
@@ -280,15 +327,13 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
     `problem` is the reason, or "" if a token can.
     """
     if problem:
-        later = (
-            ". With holdfast_restart=false the servers keep running without a restart"
-            if work.restarting and not work.joining
-            else ""
-        )
+        alternative = ""
+        if work.restarting and not work.joining:
+            alternative = ". With holdfast_restart=false the servers keep running without a restart"
         raise Refused(
             f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and "
-            f"{problem}; {UNCHANGED}. {advice(work, leave_sealed)}{later}. If you have no valid token, see The root "
-            "token in docs/tokens-and-policies.md"
+            f"{problem}; {UNCHANGED}. {advice(work, leave_sealed)}{alternative}. If you have no valid token, see The "
+            "root token in docs/tokens-and-policies.md"
         )
 
 
@@ -317,10 +362,10 @@ def check_auto_unseal(leader: Client) -> None:
 
 def _check_finished(leader: Client, variable: str, because: str) -> None:
     try:
-        written = int(leader.get(f"{RAFT}/upgrade").data["format"])
+        data_format = int(leader.get(f"{RAFT}/upgrade").data["format"])
     except NotFound:
-        written = 0
-    if written < SEAL_AND_AUDIT_FORMAT:
+        data_format = 0
+    if data_format < SEAL_AND_AUDIT_FORMAT:
         raise Refused(
             f"{variable} has to wait until the upgrade is finished, since an earlier version {because}; {UNCHANGED}. "
             "Leave it out, run the playbook upgrade with holdfast_finish_upgrade=true, and then set it"
@@ -333,9 +378,12 @@ def check_joins(work: Work, observed: ClusterObservation, leave_sealed: bool) ->
     That is the case if the cluster has no leader and the run unseals no server that could become one, or if a joining
     server has the node ID of an existing voter.
     """
-    if work.joining and not work.unformed and observed.view is None and (leave_sealed or not work.sealed):
+    unseals_servers = work.sealed and not leave_sealed
+    expects_leader = observed.view is not None or work.unformed or unseals_servers
+    if work.joining and not expects_leader:
+        names = ", ".join(host.host for host in work.joining)
         raise Refused(
-            f"{', '.join(host.host for host in work.joining)} cannot join: {observed.unknown}; {UNCHANGED}. Start and "
+            f"{names} cannot join: {observed.unknown}; {UNCHANGED}. Start and "
             "unseal the cluster's servers first, and run again"
         )
     for host in work.joining:
@@ -350,102 +398,104 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], obser
     A holdfast server would fail to restart, and operations by node ID would miss it or affect another server. `nodes`
     maps each URL to its state.
     """
+    if observed.view is None:
+        return
     for host in hosts:
         node = nodes.get(host.url)
-        member = host.state or (node is not None and node.reachable and node.initialized and not node.shared)
-        if host.present and member and observed.view is not None and observed.view.get(host.node_id) is None:
-            known = observed.view.meant(host.node_id, host.url)
-            if known is not None:
+        reports_data = node is not None and node.reachable and node.initialized and not node.shared
+        has_data = host.state or reports_data
+        if host.present and has_data and observed.view.get(host.node_id) is None:
+            member = observed.view.meant(host.node_id, host.url)
+            if member is not None:
                 raise Refused(
-                    f"{host.host} is the member {known.node_id} of the cluster, and the inventory calls it "
+                    f"{host.host} is the member {member.node_id} of the cluster, and the inventory calls it "
                     f"{host.node_id}; {UNCHANGED}. The identity of a server never changes: set "
-                    f"holdfast_node_id={known.node_id} for it"
+                    f"holdfast_node_id={member.node_id} for it"
                 )
 
 
 def with_member_ids(hosts: t.Sequence[Host], work: Work, observed: ClusterObservation) -> tuple[list[Host], Work]:
-    """Return `hosts` and `work` with the inventory's node IDs replaced by those that the cluster has for the same API
-    addresses.
-    """
-    named = {host: dataclasses.replace(host, node_id=name_of(observed.view, host.node_id, host.url)) for host in hosts}
-    restarting, sealed, joining, fresh = (
-        tuple(named[host] for host in part) for part in (work.restarting, work.sealed, work.joining, work.fresh)
+    """Return `hosts` and `work` with the node IDs that the cluster has for their API addresses."""
+    renamed = {}
+    for host in hosts:
+        member_id = name_of(observed.view, host.node_id, host.url)
+        renamed[host] = dataclasses.replace(host, node_id=member_id)
+    work = dataclasses.replace(
+        work,
+        restarting=tuple(renamed[host] for host in work.restarting),
+        sealed=tuple(renamed[host] for host in work.sealed),
+        joining=tuple(renamed[host] for host in work.joining),
+        fresh=tuple(renamed[host] for host in work.fresh),
     )
-    return list(named.values()), dataclasses.replace(
-        work, restarting=restarting, sealed=sealed, joining=joining, fresh=fresh
-    )
+    return list(renamed.values()), work
 
 
 def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation, leave_sealed: bool) -> None:
-    """Raise Refused if a planned restart would risk quorum loss, even after the playbook has unsealed and joined the
-    other servers.
-    """
+    """Raise Refused if a restart would risk quorum loss, even after the other servers are unsealed and have joined."""
     if observed.view is None and work.sealed and not leave_sealed:
         return  # unsealing comes first, and safety is checked again before each restart
-    foreseen = _predicted_state(work, observed, leave_sealed)
+    predicted = _predicted_state(work, observed, leave_sealed)
     for host in work.restarting:
         try:
             check_restart(
-                foreseen.view, foreseen.serving, host.node_id, alone=len(hosts) == 1, unknown=foreseen.unknown
+                predicted.view, predicted.serving, host.node_id, alone=len(hosts) == 1, unknown=predicted.unknown
             )
         except Refused as exc:
-            moved = observed.view is None and all(other.running for other in hosts if other.present)
-            way_out = (
-                "All of them run: if the inventory has new addresses for them, change those of one host at a time"
-                if moved
-                else "Bring the other servers back first, and run again"
-            )
+            if observed.view is None and all(other.running for other in hosts if other.present):
+                remedy = (
+                    "All of them run: if the inventory has new addresses for them, change those of one host at a time"
+                )
+            else:
+                remedy = "Bring the other servers back first, and run again"
             raise Refused(
-                f"{host.host} has a pending change that needs a restart: {exc}; {UNCHANGED}. {way_out}"
+                f"{host.host} has a pending change that needs a restart: {exc}; {UNCHANGED}. {remedy}"
             ) from None
 
 
 def leader_last(hosts: t.Sequence[Host], observed: ClusterObservation) -> list[Host]:
     """Return `hosts` in restart order. The leader comes last, so that leadership moves only once."""
-    leader = observed.view.leader.node_id if observed.view and observed.view.leader else ""
-    return sorted(hosts, key=lambda host: host.node_id == leader)
+    return sorted(hosts, key=lambda host: host.node_id == observed.leader_id)
 
 
 def is_settled(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation) -> bool:
-    """Return whether every server in the playbook run is an unsealed member with the right role, and needs no
-    restart.
-    """
-    if (
-        not work.initialized
-        or work.sealed
-        or work.joining
-        or work.restarting
-        or observed.view is None
-        or observed.view.leader is None
-    ):
+    """Return whether every server in the run is an unsealed member with the right role, and needs no restart."""
+    if not work.initialized or work.sealed or work.joining or work.restarting:
+        return False
+    if observed.view is None or observed.view.leader is None:
         return False
     present = [host for host in hosts if host.present]
     if any(not observed.serving.get(host.node_id) for host in present):
         return False
+    wanted_roles = {}
+    for host in present:
+        wanted_roles[host.node_id] = NON_VOTER if host.non_voter else VOTER
     try:
-        return not plan(observed.view, {host.node_id: NON_VOTER if host.non_voter else VOTER for host in present})
+        return not plan(observed.view, wanted_roles)
     except Refused:
         return False
 
 
 def _predicted_state(work: Work, observed: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
-    """Predict the cluster's state before the first restart, when every other server in the run is started, unsealed and
-    joined.
-    """
+    """Predict the state before the first restart, when the run's other servers are started, unsealed and joined."""
     if observed.view is None:
         return observed
-    view, serving = observed.view, dict(observed.serving)
+    view = observed.view
+    serving = dict(observed.serving)
     # A dead unmanaged server has no known address, and its node ID may differ from its host name. Do not add a member
     # for it.
-    opened = [] if leave_sealed else [host for host in work.sealed if view.get(host.node_id)]
-    for host in [*work.joining, *opened]:
+    returning = list(work.joining)
+    if not leave_sealed:
+        returning += [host for host in work.sealed if view.get(host.node_id)]
+    for host in returning:
         server = view.get(host.node_id) or Server(host.node_id, "", voter=not host.non_voter)
         view = view.having(dataclasses.replace(server, healthy=True))
         serving[host.node_id] = True
-    return ClusterObservation(view if view is observed.view else _counted(view), serving, observed.unknown)
+    if returning:
+        view = _with_tolerance(view)
+    return ClusterObservation(view, serving, observed.unknown)
 
 
-def _counted(view: ClusterView) -> ClusterView:
+def _with_tolerance(view: ClusterView) -> ClusterView:
     healthy = sum(1 for server in view.voters if server.healthy)
     return dataclasses.replace(view, failure_tolerance=max(0, healthy - view.majority))
 

@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Rekey
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
 
 FIRST_WITH_PARTIAL_SNAPSHOTS = (0, 3)
@@ -52,8 +53,7 @@ def prove_keys(
     may_begin_rekey: bool = False,
     routine: bool = False,
 ) -> Proofs:
-    """Test whether `shares` (unseal or recovery keys) and `seal_keys` (static seal keys) belong to the leader's
-    cluster.
+    """Test whether `shares` (unseal or recovery keys) and static `seal_keys` belong to the leader's cluster.
 
     The keys are tried on the first records of a snapshot, which changes nothing. That cannot work for recovery keys
     without a static seal key, or without Raft storage. With `may_begin_rekey`, the shares are then submitted to a trial
@@ -63,36 +63,49 @@ def prove_keys(
     does without them.
     """
     seal = leader.get("sys/seal-status").body
-    is_counted = (
-        routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS
-    )
-    state = None if is_counted else present_state(leader)
-    unreadable = (
-        "that needs holdfast 0.3 or later"
-        if is_counted
-        else "the token may not read a snapshot, or the storage has none"
-    )
-    of_seal, index = Proof("unproven", unreadable if seal_keys else "no seal key was given"), -1
-    if state is not None and seal_keys and state.seal_type == "static":
-        index = next((number for number, key in enumerate(seal_keys) if state.opens_with_seal_key(key)), -1)
-        of_seal = _proof(index >= 0)
-    usable = list({share_bytes(share): share for share in shares if share_bytes(share)}.values())
+    if routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS:
+        state = None
+        unreadable = "that needs holdfast 0.3 or later"
+    else:
+        state = present_state(leader)
+        unreadable = "the token may not read a snapshot, or the storage has none"
+
+    key_index = -1
+    if not seal_keys:
+        seal_proof = Proof("unproven", "no seal key was given")
+    elif state is None or state.seal_type != "static":
+        seal_proof = Proof("unproven", unreadable)
+    else:
+        key_index = _seal_key_index(state, seal_keys)
+        seal_proof = _proof(key_index >= 0)
+
+    distinct = {share_bytes(share): share for share in shares if share_bytes(share)}
+    usable = list(distinct.values())
     needed = int(seal.get("t") or 1)
     if len(usable) < needed:
-        of_shares = Proof("unproven", f"{len(usable)} readable keys are here, and {needed} are needed")
-    elif state is not None and (accepted := state.accepts(usable, seal_keys)) is not None:
-        of_shares = _proof(accepted)
-    elif may_begin_rekey:
-        of_shares = _by_rekey(Rekey(leader, rekey_path(seal), has_auto_unseal(seal)), usable)
+        shares_proof = Proof("unproven", f"{len(usable)} readable keys are here, and {needed} are needed")
     else:
-        of_shares = Proof("unproven", unreadable if state is None else "only a rekey attempt could try them")
-    return Proofs(
-        of_shares,
-        of_seal,
-        state.seal_type if state else str(seal.get("type") or ""),
-        state.seal_key_id if state else "",
-        index,
-    )
+        accepted = None if state is None else state.accepts(usable, seal_keys)
+        if accepted is not None:
+            shares_proof = _proof(accepted)
+        elif may_begin_rekey:
+            shares_proof = _by_rekey(Rekey(leader, rekey_path(seal), has_auto_unseal(seal)), usable)
+        elif state is None:
+            shares_proof = Proof("unproven", unreadable)
+        else:
+            shares_proof = Proof("unproven", "only a rekey attempt could try them")
+
+    seal_type = state.seal_type if state else str(seal.get("type") or "")
+    seal_key_id = state.seal_key_id if state else ""
+    return Proofs(shares_proof, seal_proof, seal_type, seal_key_id, key_index)
+
+
+def _seal_key_index(state: SnapshotContents, seal_keys: t.Sequence[bytes]) -> int:
+    """Return the position of the seal key that protects the root key, or -1."""
+    for index, key in enumerate(seal_keys):
+        if state.opens_with_seal_key(key):
+            return index
+    return -1
 
 
 def _proof(accepted: bool) -> Proof:
@@ -101,7 +114,9 @@ def _proof(accepted: bool) -> Proof:
 
 def _by_rekey(attempt: Rekey, shares: t.Sequence[str]) -> Proof:
     try:
-        return Proof("unproven", "a rekey is in progress") if attempt.under_way() else _proof(attempt.takes(shares))
+        if attempt.under_way():
+            return Proof("unproven", "a rekey is in progress")
+        return _proof(attempt.takes(shares))
     except Forbidden:
         return Proof("unproven", "trying them needs a token with the policy holdfast-rekey")
     except RaftError as exc:

@@ -22,7 +22,8 @@ def options() -> _module.Spec:
     """Return the options that name the keys to verify."""
     return {
         **_module.shares(),
-        **{name: {"type": "path", "no_log": False} for name in ("seal_key_file", "previous_seal_key_file")},
+        "seal_key_file": {"type": "path", "no_log": False},
+        "previous_seal_key_file": {"type": "path", "no_log": False},
     }
 
 
@@ -30,15 +31,15 @@ def verify(
     module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool, routine: bool
 ) -> dict[str, object]:
     """Try the keys that the module's options name on the cluster. A key that cannot be read is reported as unproven."""
-    shares, seal_keys, unread = [], [], {}
-    current, previous = module.params["seal_key_file"], module.params["previous_seal_key_file"]
+    shares = []
+    seal_keys = []
+    unread = {}
     try:
         shares = _module.shares_of(module)
     except KeyStoreError as exc:
         unread["shares"] = Proof("unproven", str(exc))
     try:
-        paths = [current, previous] if previous and os.path.exists(previous) else [current]
-        seal_keys = [seal_key_from_file(path) for path in paths] if current else []
+        seal_keys = _read_seal_keys(module.params["seal_key_file"], module.params["previous_seal_key_file"])
     except KeyStoreError as exc:
         unread["seal_key"] = Proof("unproven", str(exc))
     proofs = prove_keys(leader(), shares, seal_keys, may_begin_rekey, routine)
@@ -49,3 +50,13 @@ def verify(
         "seal_type": proofs.seal_type,
         "seal_key_id": proofs.seal_key_id,
     }
+
+
+def _read_seal_keys(current_file: str | None, previous_file: str | None) -> list[bytes]:
+    """Return the current seal key, followed by the previous one if its file exists."""
+    if not current_file:
+        return []
+    keys = [seal_key_from_file(current_file)]
+    if previous_file and os.path.exists(previous_file):
+        keys.append(seal_key_from_file(previous_file))
+    return keys
