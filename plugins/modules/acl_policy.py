@@ -107,13 +107,14 @@ def desired_policies(params: dict[str, t.Any]) -> dict[str, str | None]:
 
     Raises RaftError for invalid input.
     """
-    given = params["policies"] if params["name"] is None else {params["name"]: params["policy"]}
-    absent, found = params["state"] == "absent", {}
-    for given_name, text in given.items():
-        name = str(given_name).strip().lower()
+    texts = params["policies"] if params["name"] is None else {params["name"]: params["policy"]}
+    absent = params["state"] == "absent"
+    policies = {}
+    for raw_name, text in texts.items():
+        name = str(raw_name).strip().lower()
         if not name:
             raise RaftError("name is empty: give the name of a policy")
-        if name in found:
+        if name in policies:
             raise RaftError(f"the policy {name} is given twice: policy names are not case-sensitive")
         if name in ("root", "default") and absent:
             raise RaftError(f"the policy {name} cannot be removed")
@@ -121,8 +122,8 @@ def desired_policies(params: dict[str, t.Any]) -> dict[str, str | None]:
             text = json.dumps(text)
         if not absent and not isinstance(text, str):
             raise RaftError(f"the policy {name} has no text: give it as HCL or JSON")
-        found[name] = None if absent else text
-    return found
+        policies[name] = None if absent else text
+    return policies
 
 
 class Plan(t.NamedTuple):
@@ -135,6 +136,9 @@ class Plan(t.NamedTuple):
     @property
     def path(self) -> str:
         return f"sys/policies/acl/{quote(self.name, safe='')}"
+
+    def diff(self) -> dict[str, str]:
+        return {"before": self.before or "", "after": self.after or ""}
 
 
 def plan_policy(leader: Client, name: str, wanted: str | None) -> Plan:
@@ -173,21 +177,18 @@ def run(module: AnsibleModule) -> dict[str, object]:
     plans = [plan_policy(leader, name, text) for name, text in wanted.items()]
     todo = [plan for plan in plans if plan.before != plan.after]
     if module.check_mode or len(todo) > 1:  # a single denied request cannot leave a partial change
-        capabilities.check(
-            leader,
-            {unquote(plan.path): capabilities.DELETE if plan.after is None else capabilities.UPDATE for plan in todo},
-        )
+        needs = {}
+        for plan in todo:
+            needs[unquote(plan.path)] = capabilities.DELETE if plan.after is None else capabilities.UPDATE
+        capabilities.check(leader, needs)
     if not module.check_mode:
         write(leader, todo)
     written = [plan.name for plan in todo]
-    diffs = [
-        {"before_header": p.name, "after_header": p.name, "before": p.before or "", "after": p.after or ""}
-        for p in todo
-    ]
+    diffs = [{"before_header": plan.name, "after_header": plan.name, **plan.diff()} for plan in todo]
     result: dict[str, object] = {"changed": bool(written), "written": written, "diff": diffs}
     if module.params["name"] is not None:
-        (only,) = plans
-        result.update(policy=only.after or "", diff={"before": only.before or "", "after": only.after or ""})
+        (plan,) = plans
+        result.update(policy=plan.after or "", diff=plan.diff())
     return result
 
 

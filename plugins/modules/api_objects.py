@@ -145,9 +145,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 
 class QuietModule(AnsibleModule):  # type: ignore[misc]
-    """A module that keeps its arguments out of the system log and of verbose output, because the entries hold
-    secrets.
-    """
+    """A module that keeps its arguments, which hold secrets, out of the system log and of verbose output."""
 
     def log(self, msg: str, log_args: t.Any = None) -> None:
         """Log nothing."""
@@ -161,9 +159,10 @@ class QuietModule(AnsibleModule):  # type: ignore[misc]
 
 def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:
     """Return the part of the module's result that lists `changes`."""
+    written = [change.entry.path for change in changes if change.entry.present]
     return {
         "changed": bool(changes),
-        "written": list(dict.fromkeys(change.entry.path for change in changes if change.entry.present)),
+        "written": list(dict.fromkeys(written)),
         "deleted": [change.entry.path for change in changes if not change.entry.present],
         "diff": [change.diff() for change in changes],
     }
@@ -172,7 +171,8 @@ def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     params = module.params
     try:
-        wanted, prune = entries.parse(params["objects"]), pruning.parse(params["prune"])
+        wanted = entries.parse(params["objects"])
+        prune = pruning.parse(params["prune"])
         resend = [entries.api_path(path) for path in params["resend"]]
         configuration = entries.Configuration(
             wanted, prune, resend, params["resend_write_only"], params["allow_unmount"]
@@ -194,13 +194,10 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
             _module.warn(module, warning)
     result = outcome(changes if module.check_mode else job.done)
     verb = "would be " if module.check_mode else ""
-    counts = "".join(f", {len(result[what])} {verb}{what}" for what in ("written", "deleted") if result[what])
-    return {
-        **result,
-        "msg": (
-            f"configuration: {len(wanted)} {'object' if len(wanted) == 1 else 'objects'}{counts or ', all in place'}"
-        ),
-    }
+    counts = [f"{len(result[action])} {verb}{action}" for action in ("written", "deleted") if result[action]]
+    summary = ", ".join(counts) or "all in place"
+    noun = "object" if len(wanted) == 1 else "objects"
+    return {**result, "msg": f"configuration: {len(wanted)} {noun}, {summary}"}
 
 
 def main() -> None:

@@ -77,8 +77,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._export import document
 from ansible_collections.holdfast.raft.plugins.module_utils._export.reading import Reading
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
-SHOWN_PATHS = 5
+MAX_LISTED_PATHS = 5
 
 
 def _earlier_export(path: str) -> str:
@@ -116,14 +117,16 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         by_reason[reason].append(name)
     summary = [f"{path}: {len(export.entries)} entries"]
     for reason, names in by_reason.items():
-        more = f" and {len(names) - SHOWN_PATHS} more" if len(names) > SHOWN_PATHS else ""
-        summary.append(f"left out: {', '.join(names[:SHOWN_PATHS])}{more}: {reason}")
+        summary.append(f"left out: {shortened(names, MAX_LISTED_PATHS)}: {reason}")
     result = {
         "changed": text != before,
         "exported": [entry.path for entry in export.entries],
         "left_out": export.left_out,
+        "summary": summary,
     }
-    return {**result, "summary": summary, **({"diff": {"before": before, "after": text}} if module._diff else {})}
+    if module._diff:
+        result["diff"] = {"before": before, "after": text}
+    return result
 
 
 def main() -> None:

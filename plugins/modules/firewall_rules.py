@@ -106,7 +106,7 @@ def main() -> None:
         module.fail_json(msg="ports must list the API port and the cluster port")
     _progress.reset()
     try:
-        found = rules.reconcile(module)
+        outcome = rules.reconcile(module)
     except RaftError as exc:
         module.fail_json(**_progress.failure(str(exc)))
     except OSError as exc:
@@ -116,9 +116,10 @@ def main() -> None:
             )
         )
     diff = {
-        side: "".join(f"{rule}\n" for rule in found[key]) for side, key in (("before", "removed"), ("after", "added"))
+        "before": "".join(f"{rule}\n" for rule in outcome["removed"]),
+        "after": "".join(f"{rule}\n" for rule in outcome["added"]),
     }
-    module.exit_json(changed=bool(found["added"] or found["removed"]), diff=diff, **found)
+    module.exit_json(changed=bool(outcome["added"] or outcome["removed"]), diff=diff, **outcome)
 
 
 if __name__ == "__main__":

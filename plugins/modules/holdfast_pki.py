@@ -142,21 +142,19 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x
 
 
 def files_to_remove(directory: str, servers: t.Sequence[str]) -> list[str]:
-    """Return the certificate and key files to remove: those of `servers`, plus the CA's and the clients' if no server
-    remains.
-    """
-    found = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
-    stems = {name: os.path.splitext(name)[0] for name in found if name.endswith((".pem", ".key"))}
+    """Return the certificate and key files of `servers`, plus the CA's and the clients' if no server remains."""
+    file_names = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
+    stems = {name: os.path.splitext(name)[0] for name in file_names if name.endswith((".pem", ".key"))}
     shared = {stem for stem in stems.values() if stem in ("ca", "ca-next") or stem.startswith("client-")}
-    last = not set(stems.values()) - shared - set(servers)
-    return [
-        name for name, stem in stems.items() if (stem in shared and last) or (stem in servers and stem not in shared)
-    ]
+    all_servers = set(stems.values()) - shared
+    obsolete = all_servers & set(servers)
+    if obsolete == all_servers:
+        obsolete |= shared
+    return [name for name, stem in stems.items() if stem in obsolete]
 
 
 def owns_files(directory: str, server: dict[str, t.Any]) -> bool:
-    """Return whether the certificate and key files named after `server` are really its own, judging by the names in the
-    certificate.
+    """Return whether the files named after `server` are really its own, judging by the names in the certificate.
 
     Hosts in two inventories may have the same name.
     """
@@ -169,9 +167,8 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     directory = module.params["path"]
     if os.path.isdir(directory):
         x509.require_library()
-    files = files_to_remove(
-        directory, [str(server.get("host")) for server in module.params["servers"] if owns_files(directory, server)]
-    )
+    hosts = [str(server.get("host")) for server in module.params["servers"] if owns_files(directory, server)]
+    files = files_to_remove(directory, hosts)
     if not module.check_mode:
         for name in files:
             os.unlink(os.path.join(directory, name))
@@ -186,7 +183,9 @@ def remove(module: AnsibleModule) -> dict[str, object]:
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    return remove(module) if module.params["state"] == "absent" else store.keep(module.params, module.check_mode)
+    if module.params["state"] == "absent":
+        return remove(module)
+    return store.keep(module.params, module.check_mode)
 
 
 def main() -> None:

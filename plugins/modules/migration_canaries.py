@@ -69,10 +69,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     leader = _module.cluster_of(module).leader()
     canaries = Canaries(leader, module.params["run_id"])
+    before = []
+    after = []
     if module.params["state"] == "present":
-        before, after = [], canaries.create(module.check_mode)
+        after = canaries.create(module.check_mode)
     else:
-        before, after = canaries.remove(module.check_mode), []
+        before = canaries.remove(module.check_mode)
     return {"name": canaries.name, **_module.changes({"canaries": before}, {"canaries": after})}
 
 

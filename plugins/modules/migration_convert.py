@@ -104,11 +104,15 @@ TARGETS = {kind.word: kind for kind in KINDS.values()}
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    params, token = module.params, _module.settings_of(module).token
+    params = module.params
+    token = _module.settings_of(module).token
     contents = SnapshotContents(params["path"])
     archive.check(params["path"], contents.feed)
     contents.finish()
-    tokens = [token, canary_token(token, params["run_id"]) if token and params["run_id"] else None]
+    canary = None
+    if token and params["run_id"]:
+        canary = canary_token(token, params["run_id"])
+    tokens = [token, canary]
     converter = conversion.Converter.of(module, contents, TARGETS[params["to"]], tokens)
     dest = "" if module.check_mode else params["dest"] or ""
     with contextlib.suppress(FileNotFoundError):

@@ -169,9 +169,8 @@ def conclude(differences: list[dict[str, str]], problem: str, advice: str, **res
     """Return the result, or raise RaftError with it if there are differences."""
     if not differences:
         return {**result, "differences": []}
-    kinds = ", ".join(
-        f"{kind}: {count}" for kind, count in collections.Counter(entry["kind"] for entry in differences).items()
-    )
+    counts = collections.Counter(entry["kind"] for entry in differences)
+    kinds = ", ".join(f"{kind}: {count}" for kind, count in counts.items())
     names = shortened([" ".join(entry.values()) for entry in differences], MAX_IN_MESSAGE, separator="; ", last="; ")
     raise RaftError(f"{problem} ({kinds}): {names}. {advice}", **result, differences=differences[:MAX_RETURNED])
 
@@ -203,37 +202,44 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     new = survey.take()
     comparison = Comparison(old, new, expected, reader.now())
     unusable = {path for path in survey.unreadable if f"{path}:{UNUSABLE}" in expected.accepted}
-    differences = [one for one in (*unreadable(survey), *comparison.differences) if one["name"] not in unusable]
+    all_differences = [*unreadable(survey), *comparison.differences]
+    differences = [entry for entry in all_differences if entry["name"] not in unusable]
     if old.canaries and not module.check_mode:
-        faults = Canaries(reader.leader, module.params["run_id"]).faults(expected.dropped)
-        differences += [difference("canary", name, problem) for name, problem in faults.items() if problem]
-        comparison.counts["canary"] = sum(not problem for problem in faults.values())
-    names = shortened(
-        [finding.name for finding in comparison.findings if finding.name not in expected.accepted], MAX_IN_MESSAGE
-    )
+        problems = Canaries(reader.leader, module.params["run_id"]).faults(expected.dropped)
+        differences += [difference("canary", name, problem) for name, problem in problems.items() if problem]
+        comparison.counts["canary"] = sum(not problem for problem in problems.values())
+
+    finding_names = [finding.name for finding in comparison.findings]
+    accepted = [name for name in finding_names if name in expected.accepted]
+    accepted += [f"{path}:{UNUSABLE}" for path in sorted(unusable)]
+    unaccepted = [name for name in finding_names if name not in expected.accepted]
+    advice = "Do not use the new cluster"
+    if unaccepted:
+        names = shortened(unaccepted, MAX_IN_MESSAGE)
+        advice += f". To accept differences in another move, name them in leave_behind: {names}"
     return conclude(
         differences,
         "the new cluster differs from the old one",
-        "Do not use the new cluster"
-        + (f". To accept differences in another move, name them in leave_behind: {names}" if names else ""),
+        advice,
         changed=False,
         counts=dict(comparison.counts),
         settings_only=sorted(set(old.settings_only) & set(new.settings_only)),
         not_compared=dict(comparison.excused),
-        fields_not_compared=[finding.name for finding in comparison.findings if finding.name in expected.accepted]
-        + [f"{path}:{UNUSABLE}" for path in sorted(unusable)],
+        fields_not_compared=accepted,
     )
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
-    expected, cluster = Expected.of(module.params["report"]), _module.cluster_of(module)
-    hasher = record.Hasher(
-        module.params["hash_key"] or derive(cluster.settings.token, module.params["run_id"], "inventory")
-    )
+    expected = Expected.of(module.params["report"])
+    cluster = _module.cluster_of(module)
+    hash_key = module.params["hash_key"] or derive(cluster.settings.token, module.params["run_id"], "inventory")
+    hasher = record.Hasher(hash_key)
     with Reader(cluster.leader()) as reader:
         if refusal := token_refusal(reader):
             raise Refused(refusal)
-        return (recorded if module.params["state"] == "recorded" else compared)(module, reader, hasher, expected)
+        if module.params["state"] == "recorded":
+            return recorded(module, reader, hasher, expected)
+        return compared(module, reader, hasher, expected)
 
 
 def main() -> None:

@@ -112,11 +112,15 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    lists = {
-        name: {"type": "list", "elements": "str", "default": []} for name in ("remove", "revoke_jobs_of", "declare")
-    }
     module = AnsibleModule(
-        argument_spec={**_module.connection(), **_module.authentication(), **lists}, supports_check_mode=True
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            "remove": {"type": "list", "elements": "str", "default": []},
+            "revoke_jobs_of": {"type": "list", "elements": "str", "default": []},
+            "declare": {"type": "list", "elements": "str", "default": []},
+        },
+        supports_check_mode=True,
     )
     _module.run(module, run)
 

@@ -84,12 +84,18 @@ def failure(url: str) -> dict[str, str]:
     """Describe why `url` cannot be reached, or return nothing."""
     host, port = endpoint(url)
     reason = ports.connect(host, port)
-    return {"reason": reason, "source": "" if reason == ports.UNRESOLVED else routes.source_for(host)} if reason else {}
+    if not reason:
+        return {}
+    source = "" if reason == ports.UNRESOLVED else routes.source_for(host)
+    return {"reason": reason, "source": source}
 
 
 def zones(module: AnsibleModule, sources: list[str]) -> dict[str, str]:
     """Map IP addresses to their firewalld zones. Without root, they are unknown."""
-    if not sources or not (firewall := Firewalld(module)).active:
+    if not sources:
+        return {}
+    firewall = Firewalld(module)
+    if not firewall.active:
         return {}
     try:
         return {source: firewall.zone_of(source) for source in sources}
@@ -107,14 +113,16 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    step, listen, targets = (module.params[name] for name in ("step", "listen", "targets"))
+    step = module.params["step"]
+    listen = module.params["listen"]
+    targets = module.params["targets"]
     listening = list(filter(ports.is_listening, listen))
     if listen and step == "listen":
         ports.start_listener(listen)
     elif listen and step == "end":
         ports.stop_listener(listen[0])
     with ThreadPoolExecutor(len(targets) or 1) as pool:
-        failures = {url: found for url, found in zip(targets, pool.map(failure, targets)) if found}
+        failures = {url: details for url, details in zip(targets, pool.map(failure, targets)) if details}
     module.exit_json(
         changed=False, listening=listening, failures=failures, zones=zones(module, module.params["blocked"])
     )

@@ -95,13 +95,17 @@ LOWEST_MIN_QUORUM = 3  # the lowest min_quorum that dead server cleanup accepts
 MIN_DEAD_THRESHOLD_S = 60  # seconds
 
 
-def differing(asked: dict[str, object], stored: dict[str, object]) -> dict[str, object]:
+def differing(wanted: dict[str, object], stored: dict[str, object]) -> dict[str, object]:
     """Return the requested autopilot settings whose values differ from those that the cluster has stored."""
-    return {
-        name: value
-        for name, value in asked.items()
-        if (seconds(value) != seconds(stored.get(name, 0)) if name in DURATIONS else value != stored.get(name))
-    }
+    differences = {}
+    for name, value in wanted.items():
+        if name in DURATIONS:
+            is_same = seconds(value) == seconds(stored.get(name, 0))
+        else:
+            is_same = value == stored.get(name)
+        if not is_same:
+            differences[name] = value
+    return differences
 
 
 def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
@@ -109,17 +113,18 @@ def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
 
     Raises RaftError for 0 or less where the server would ignore that value.
     """
-    asked = {name: params[name] for name in ("cleanup_dead_servers", *DURATIONS, *NUMBERS) if params[name] is not None}
+    names = ("cleanup_dead_servers", *DURATIONS, *NUMBERS)
+    wanted = {name: params[name] for name in names if params[name] is not None}
     for name in (*DURATIONS, *NUMBERS):
-        if name in asked and seconds(asked[name]) <= 0 and not (holdfast and (name, asked[name]) == ("min_quorum", 0)):
+        if holdfast and name == "min_quorum" and params[name] == 0:
+            continue
+        if name in wanted and seconds(wanted[name]) <= 0:
             raise RaftError(f"{name} must be more than 0; the server takes 0 for 'not given' and keeps its old value")
-    return asked
+    return wanted
 
 
 def check(configuration: dict[str, object]) -> None:
-    """Raise RaftError if autopilot's `cleanup_dead_servers` is on with a quorum or contact threshold so low that
-    servers reject it.
-    """
+    """Raise RaftError if `cleanup_dead_servers` is on with a quorum or threshold so low that servers reject it."""
     if not configuration.get("cleanup_dead_servers"):
         return
     if int(str(configuration.get("min_quorum") or 0)) < LOWEST_MIN_QUORUM:
@@ -133,19 +138,19 @@ def check(configuration: dict[str, object]) -> None:
 
 def run(module: AnsibleModule) -> dict[str, object]:
     leader = _module.cluster_of(module).leader()
-    asked = checked(module.params, holdfast=not module.params["min_quorum"] and is_holdfast(leader))
+    wanted = checked(module.params, holdfast=not module.params["min_quorum"] and is_holdfast(leader))
     before = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
-    todo = differing(asked, before)
-    after = {**before, **todo}
-    if todo:
+    updates = differing(wanted, before)
+    after = {**before, **updates}
+    if updates:
         check(after)
-    if module.check_mode:
-        capabilities.check(leader, {f"{RAFT}/autopilot/configuration": capabilities.UPDATE} if todo else {})
-    if todo and not module.check_mode:
-        leader.put(f"{RAFT}/autopilot/configuration", todo)
+    if updates and module.check_mode:
+        capabilities.check(leader, {f"{RAFT}/autopilot/configuration": capabilities.UPDATE})
+    if updates and not module.check_mode:
+        leader.put(f"{RAFT}/autopilot/configuration", updates)
         _progress.record("wrote the autopilot configuration")
         after = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
-        missed = differing(todo, after)
+        missed = differing(updates, after)
         if missed:
             raise RaftError(
                 f"{leader.url} accepted the autopilot configuration but did not change {', '.join(sorted(missed))}"

@@ -216,7 +216,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store impo
 def key_store_of(params: dict[str, t.Any]) -> KeyStore:
     if params["shares_file"]:
         return FileKeyStore(params["shares_file"], params["allow_ephemeral"])
-    return CommandKeyStore(params["shares_command"]) if params["shares_command"] else NoKeyStore()
+    if params["shares_command"]:
+        return CommandKeyStore(params["shares_command"])
+    return NoKeyStore()
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -245,14 +247,19 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
     forecast = _forecast.Forecast.of(module)
     waiting = forecast.waiting([params["url"], *params["peers"]], job.client.settings)
     stopped_urls = [node.url for node in waiting if not node.reachable]
-    before = job.assume([forecast.after_start(url) for url in stopped_urls]) if stopped_urls else job.observe()
-    kept = params["shares_file"] or ""
-    if kept and job.initialized_url and job.kept is None:
+    if stopped_urls:
+        started_nodes = [forecast.after_start(url) for url in stopped_urls]
+        before = job.assume(started_nodes)
+    else:
+        before = job.observe()
+    shares_file = params["shares_file"] or ""
+    if shares_file and job.initialized_url and job.kept is None:
         module.warn(
-            f"the cluster is initialised already and {kept} does not exist; its unseal keys are kept in another place"
+            f"the cluster is initialised already and {shares_file} does not exist; its unseal keys are kept in another "
+            "place"
         )
-        kept = ""
-    result: dict[str, object] = {"initialized_url": job.initialized_url, "shares_file": kept, "share_files": []}
+        shares_file = ""
+    result: dict[str, object] = {"initialized_url": job.initialized_url, "shares_file": shares_file, "share_files": []}
     if not job.initialized_url and params["share_dir"]:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
     if module.check_mode:
@@ -262,18 +269,19 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
             result.update(_forecast.unchecked(module, "the servers' certificates and seals", stopped_urls))
         return {**_module.changes(before, after), **result}
     _claim(key_store, params, proven=not job.initialized_url)
-    answer = job.initialize()
+    init_response = job.initialize()
     try:
-        return _after_init(module, job, answer, before, result)
+        return _after_init(module, job, init_response, before, result)
     except RaftError as exc:
-        exc.details.update(result if answer is not None else {})
+        if init_response is not None:
+            exc.details.update(result)
         raise
 
 
 def _after_init(
     module: AnsibleModule,
     job: seal_init.Bootstrap,
-    answer: bytes | None,
+    init_response: bytes | None,
     before: dict[str, t.Any],
     result: dict[str, object],
 ) -> dict[str, object]:
@@ -282,10 +290,10 @@ def _after_init(
     A failure here must still return `result`, because the server issues the keys only once.
     """
     params = module.params
-    if answer is not None and params["return_shares"]:
-        result["init"] = json.loads(answer)
-    if answer is not None and params["share_dir"]:
-        result["share_files"] = _write_share_files(module, json.loads(answer)["keys_base64"])
+    if init_response is not None and params["return_shares"]:
+        result["init"] = json.loads(init_response)
+    if init_response is not None and params["share_dir"]:
+        result["share_files"] = _write_share_files(module, json.loads(init_response)["keys_base64"])
     if params["unseal"]:
         job.unseal(params["wait"])
     if params["ha_storage"] and not job.activate_ha_storage():
@@ -294,8 +302,8 @@ def _after_init(
             "cluster with raft_join"
         )
     after = job.observe()
-    # the stored keys unsealed the server
-    _claim(job.key_store, params, proven=before["sealed"] and not after["sealed"])
+    keys_unsealed_it = before["sealed"] and not after["sealed"]
+    _claim(job.key_store, params, proven=keys_unsealed_it)
     return {**_module.changes(before, after), **result, "initialized_url": job.initialized_url}
 
 
@@ -304,8 +312,11 @@ def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
 
     This happens only if the keys are `proven` to be theirs, or if one of these servers is already recorded there.
     """
-    urls = [url.rstrip("/") for url in dict.fromkeys([params["url"], *params["peers"]])]
-    if isinstance(key_store, FileKeyStore) and (proven or set(urls) & set(key_store.servers())):
+    if not isinstance(key_store, FileKeyStore):
+        return
+    distinct_urls = dict.fromkeys([params["url"], *params["peers"]])
+    urls = [url.rstrip("/") for url in distinct_urls]
+    if proven or set(urls) & set(key_store.servers()):
         key_store.claim(urls)
 
 
@@ -349,8 +360,8 @@ def main() -> None:
         required_by={"share_dir": ["pgp_key_files"]},
         supports_check_mode=True,
     )
-    kept = [module.params["shares_file"], module.params["shares_command"], module.params["return_shares"]]
-    if sum(1 for place in kept if place) != 1:
+    destinations = [name for name in ("shares_file", "shares_command", "return_shares") if module.params[name]]
+    if len(destinations) != 1:
         module.fail_json(
             msg=(
                 "set exactly one of shares_file, shares_command and return_shares: the server returns the unseal keys "

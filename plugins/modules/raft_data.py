@@ -248,16 +248,17 @@ class Host:
     """The server on this host. Each state is a method that returns its own entries for the result."""
 
     def __init__(self, module: AnsibleModule) -> None:
-        self._module, self._dry = module, module.check_mode
+        self._module = module
+        self._check_mode = module.check_mode
         self._unmanaged = bool(module.params["location"]["service"])
         self._installation = location.locate(module)
         self._path = self._installation.data_dir or self._installation.configured_data_dir
         self._data = DataDirectory(self._path or "/nonexistent")
         self._server = Server(module, self._installation, self._path)
-        if self._unmanaged and (errors := self._installation.settings.errors):
+        if self._unmanaged and self._installation.settings.errors:
+            errors = "; ".join(self._installation.settings.errors)
             raise Refused(
-                f"the configuration of {self._installation.unit} cannot be read ({'; '.join(errors)}). Correct it, and "
-                "run again"
+                f"the configuration of {self._installation.unit} cannot be read ({errors}). Correct it, and run again"
             )
         if self._server.installed and not self._path:
             raise Refused(
@@ -268,17 +269,23 @@ class Host:
 
     def report(self) -> Result:
         """Describe the server and its data."""
-        settings, unsupported = self._installation.settings, False
+        settings = self._installation.settings
+        damage = ""
+        unsupported = False
         try:
-            log, damage = self._data.log() or NO_LOG, ""
+            log = self._data.log() or NO_LOG
         except Unreadable as exc:
-            log, damage, unsupported = NO_LOG, str(exc), isinstance(exc, Unsupported)
+            log = NO_LOG
+            damage = str(exc)
+            unsupported = isinstance(exc, Unsupported)
         address = settings.value("cluster_addr")
+        if "{{" in address:  # Only the server can resolve a template.
+            address = ""
         return {
             "data_dir": self._path,
             "installed": self._server.installed,
             "node_id": log.node_id or self._installation.node_id,
-            "cluster_addr": "" if "{{" in address else address,
+            "cluster_addr": address,
             "cluster_name": settings.value("cluster_name"),
             "auto_unseal": settings.has_auto_unseal,
             "initializes_itself": settings.initializes_itself,
@@ -303,62 +310,71 @@ class Host:
             log = self._data.log() or NO_LOG
         except Unreadable:
             log = NO_LOG
-        own = log.node_id or self._installation.node_id
+        own_id = log.node_id or self._installation.node_id
         answering = listening(log.members)
-        is_holdfast, devices = bool(log.cluster_id), self._module.params["audit_devices"]
+        other_voters = [peer.node_id for peer in log.members if peer.voter and peer.node_id != own_id]
+
+        audit_errors = []
+        devices = self._module.params["audit_devices"]
+        if devices:
+            audit_errors = audit.arrival_errors(devices, self._installation.service.pid, self._installation.unit)
+
+        recoverable = True
+        is_holdfast = bool(log.cluster_id)
+        if self._unmanaged and is_holdfast and self._server.installed:
+            recoverable = self._server.has_recover_command()
         return {
             "changed": False,
-            "audit_errors": audit.arrival_errors(devices, self._installation.service.pid, self._installation.unit)
-            if devices
-            else [],
-            "listening": [
-                peer.node_id for peer in log.members if peer.node_id in answering and peer.voter and peer.node_id != own
-            ],
+            "audit_errors": audit_errors,
+            "listening": [node_id for node_id in other_voters if node_id in answering],
             "answering": answering,
-            "recoverable": not (self._unmanaged and is_holdfast and self._server.installed)
-            or self._server.has_recover_command(),
+            "recoverable": recoverable,
         }
 
     def stopped(self) -> Result:
-        due = self._server.running or self._server.enabled
-        if due and not self._dry:
+        changed = self._server.running or self._server.enabled
+        if changed and not self._check_mode:
             self._server.stop()
-        return {"changed": due}
+        return {"changed": changed}
 
     def copied(self) -> Result:
         log = self._log_of_stopped_server()
         if log.cluster_id:
             self._compare_with_holdfast(log)
-        due = not self._data.current_copy()
-        if due and not self._dry:
+        changed = not self._data.current_copy()
+        if changed and not self._check_mode:
             self._data.keep_copy()
             _progress.record("copied the data")
-        return {"changed": due}
+        return {"changed": changed}
 
     def moved(self) -> Result:
         self._require_stopped()
-        due = not self._data.is_empty()
-        return {"changed": due, "copy": self._data.move_aside() if due and not self._dry else ""}
+        changed = not self._data.is_empty()
+        copy = ""
+        if changed and not self._check_mode:
+            copy = self._data.move_aside()
+        return {"changed": changed, "copy": copy}
 
     def recovered(self) -> Result:
-        params, log, folder = self._module.params, self._log_of_stopped_server(), self._data.current_copy()
+        params = self._module.params
+        log = self._log_of_stopped_server()
+        copy_dir = self._data.current_copy()
         record = self._data.record()
-        if (
-            not folder
-            and record
-            and not record["finished"]
-            and [peer.node_id for peer in log.members] == [params["node_id"]]
-        ):
-            return {"changed": False}
-        if not folder:
+        if not copy_dir:
+            is_under_way = record and not record["finished"]
+            member_ids = [peer.node_id for peer in log.members]
+            if is_under_way and member_ids == [params["node_id"]]:
+                return {"changed": False}
             raise Refused(f"{self._path} has no copy of its current data. Make one with state=copied first")
-        if not self._dry:
-            self._data.write_record(
-                Record(position=list(log.position), absent=params["absent"], finished=False), folder
-            )
+        if not self._check_mode:
+            record = Record(position=list(log.position), absent=params["absent"], finished=False)
+            self._data.write_record(record, copy_dir)
             _progress.record("recorded the start of the recovery")
             if log.cluster_id:
-                self._server.recover_command("-force", *(["-ignore-quorum"] if params["ignore_quorum"] else []))
+                flags = ["-force"]
+                if params["ignore_quorum"]:
+                    flags.append("-ignore-quorum")
+                self._server.recover_command(*flags)
                 _progress.record("recovered the data")
             else:
                 self._data.write_peers(params["node_id"], params["address"])
@@ -371,16 +387,16 @@ class Host:
                 "state=started needs the systemd unit location.service, or a server that the module holdfast_node has "
                 "installed"
             )
-        due = not self._server.running or self._server.disabled
-        if due and not self._dry:
+        changed = not self._server.running or self._server.disabled
+        if changed and not self._check_mode:
             self._server.start()
-        return {"changed": due}
+        return {"changed": changed}
 
     def finished(self) -> Result:
         record = self._data.record()
         if record is None or record["finished"]:
             return {"changed": False}
-        if not self._dry:
+        if not self._check_mode:
             self._data.write_record({**record, "finished": True})
         return {"changed": True}
 
@@ -402,12 +418,12 @@ class Host:
         """Let holdfast check the data, which it does more thoroughly, before the data of any other server is moved."""
         advice = f"To recover from another server instead, move the content of {self._path} elsewhere, and run again"
         try:
-            found = json.loads(self._server.recover_command())
+            report = json.loads(self._server.recover_command())
         except RaftError as exc:
             raise Refused(f"{exc}. {advice}") from None
-        if (found["last_term"], found["last_index"]) != log.position:
+        if (report["last_term"], report["last_index"]) != log.position:
             raise Refused(
-                f"holdfast finds the end of its log at term {found['last_term']}, index {found['last_index']}, and "
+                f"holdfast finds the end of its log at term {report['last_term']}, index {report['last_index']}, and "
                 f"this collection at term {log.position.term}, index {log.position.entry}. Use the collection that "
                 "belongs to the server's version"
             )
@@ -430,10 +446,12 @@ def main() -> None:
     )
     _progress.reset()
     try:
-        host, state = Host(module), module.params["state"]
+        host = Host(module)
+        state = module.params["state"]
         outcome = getattr(host, state)()
-        diff = {"diff": {"before": {}, "after": {"state": state}}} if outcome["changed"] else {}
-        result = {**host.report(), **outcome, **diff}
+        result = {**host.report(), **outcome}
+        if outcome["changed"]:
+            result["diff"] = {"before": {}, "after": {"state": state}}
     except (RaftError, OSError) as exc:
         module.fail_json(**_progress.failure(str(exc)))
     module.exit_json(**result)

@@ -245,9 +245,14 @@ def inspect(module: AnsibleModule) -> dict[str, t.Any]:
     path = program.executable(server)
     kind, version = program.product(module, path)
     home = os.path.dirname(os.path.dirname(path))
-    python = (
-        Python.find(module, module.params["python"], home) if kind == HOLDFAST and module.params["package"] else None
-    )
+    executables = [path, os.path.realpath(sys.executable)]
+    python_path = ""
+    python_target = ""
+    if kind == HOLDFAST and module.params["package"]:
+        python = Python.find(module, module.params["python"], home)
+        python_path = os.path.realpath(python.path)
+        python_target = python.target
+        executables.append(python_path)
     return {
         "program": path,
         "unit": server.unit,
@@ -257,11 +262,9 @@ def inspect(module: AnsibleModule) -> dict[str, t.Any]:
         "installation": os.path.basename(home),
         "processor": platform.machine(),
         "interpreter": sys.executable,
-        "python": os.path.realpath(python.path) if python else "",
-        "target": python.target if python else "",
-        "places": program.places(
-            module, path, os.path.realpath(sys.executable), *([os.path.realpath(python.path)] if python else [])
-        ),
+        "python": python_path,
+        "target": python_target,
+        "places": program.places(module, *executables),
         "missing": [name for name in ("bwrap", "rclone") if not module.get_bin_path(name)],
     }
 

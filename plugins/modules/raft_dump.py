@@ -183,7 +183,8 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     path = module.params["path"]
     transfer.check_target(path)
     _ephemeral.check(path, module.params["allow_ephemeral"])
-    before, after = SnapshotContents(path), SnapshotContents(path)
+    before = SnapshotContents(path)
+    after = SnapshotContents(path)
     try:
         old = database.read(path, before) if os.path.exists(path) else None
     except ArchiveError:
@@ -233,35 +234,40 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
             f"no server responds ({job.nodes[0].error}), though the database holds the data of a cluster; nothing was "
             "changed. Start the servers (playbook build), or name the right addresses and CA"
         )
-    if not module.check_mode:
-        try:
-            job.seal()
-            job.keep_present(directory)  # back up after sealing, to include every acknowledged write
-            try:
-                job.replace(dump)
-            except RaftError:  # the tables are unchanged, so the servers can resume with them
-                with contextlib.suppress(RaftError):
-                    job.finish()
-                raise
-            for warning in job.losses.warnings:
-                module.warn(warning)
-            job.finish()
-        except RaftError as exc:
-            kept = f". The state before the restore is in {job.backup_file}" if job.backup_file else ""
-            raise RaftError(f"{exc}{kept}. Run the same again when the cause is removed", **exc.details) from exc
-    else:
+    if module.check_mode:
         for warning in job.losses.warnings:
             module.warn(warning)
+    else:
+        perform(module, job, dump, directory)
     diff = {"before": {"state": "that of the database"}, "after": as_dict(dump)}
-    undone = {"undone_revocations": job.losses.revocations}
+
     return {
         "changed": True,
         "diff": diff,
         "backup_file": job.backup_file,
         "unsealed": job.served,
-        **undone,
+        "undone_revocations": job.losses.revocations,
         **as_dict(dump),
     }
+
+
+def perform(module: AnsibleModule, job: Restore, dump: Dump, backup_dir: str) -> None:
+    """Seal the servers, replace the tables, and bring the servers back. Any error names the backup."""
+    try:
+        job.seal()
+        job.keep_present(backup_dir)  # back up after sealing, to include every acknowledged write
+        try:
+            job.replace(dump)
+        except RaftError:  # the tables are unchanged, so the servers can resume with them
+            with contextlib.suppress(RaftError):
+                job.finish()
+            raise
+        for warning in job.losses.warnings:
+            module.warn(warning)
+        job.finish()
+    except RaftError as exc:
+        backup_note = f". The state before the restore is in {job.backup_file}" if job.backup_file else ""
+        raise RaftError(f"{exc}{backup_note}. Run the same again when the cause is removed", **exc.details) from exc
 
 
 def prove_ownership(module: AnsibleModule, database: Database) -> None:
@@ -281,18 +287,20 @@ def prove_ownership(module: AnsibleModule, database: Database) -> None:
 
 
 def absent(module: AnsibleModule, database: Database) -> dict[str, object]:
-    there = database.tables() is not None
-    if there:
+    has_tables = database.tables() is not None
+    if has_tables:
         prove_ownership(module, database)
         if not module.check_mode:
             database.drop()
-    return _module.changes({"tables": there}, {"tables": False})
+    return _module.changes({"tables": has_tables}, {"tables": False})
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     database = Database(module.params["connection_url"] or "", module.params["table"])
     _module.mask(module, database.secrets)
-    return {"saved": saved, "restored": restored, "absent": absent}[module.params["state"]](module, database)
+    actions = {"saved": saved, "restored": restored, "absent": absent}
+    action = actions[module.params["state"]]
+    return action(module, database)
 
 
 def main() -> None:

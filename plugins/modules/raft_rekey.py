@@ -121,69 +121,71 @@ ROTATE_ROOT = "sys/rotate/root"
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    keys = [pgp.public_key(path) for path in params["pgp_key_files"] or []]
+    public_keys = [pgp.public_key(path) for path in params["pgp_key_files"] or []]
     _ephemeral.check(
         params["shares_file"] or params["backup_dir"], params["allow_ephemeral"] or bool(params["shares_command"])
     )
     _ephemeral.check(params["backup_dir"], params["allow_ephemeral"])
-    if params["share_dir"] and keys:
+    if params["share_dir"] and public_keys:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
-    kept = KeyLocation(params["shares_file"] or "", params["shares_command"] or [])
-    kept.check_writable()
+    location = KeyLocation(params["shares_file"] or "", params["shares_command"] or [])
+    location.check_writable()
     leader = _module.cluster_of(module).leader()
     status = leader.get("sys/seal-status").body
     if kind_of(status) is None:
         raise Refused(f"{leader.url} is not a holdfast, OpenBao or Vault server; nothing was changed")
     base = rekey_path(status)
-    new_root = params["rotate_root_key"] and has_auto_unseal(status)
-    if new_root and kind_of(status) == VAULT:
+    rotates_root_key = params["rotate_root_key"] and has_auto_unseal(status)
+    if rotates_root_key and kind_of(status) == VAULT:
         raise Refused(
             "rotate_root_key: Vault cannot replace only its root key; nothing was changed. Leave the option out"
         )
-    rotations = dict.fromkeys([ROTATE, *([ROTATE_ROOT] if new_root else [])], capabilities.SUDO)
-    capabilities.check(
-        leader, {f"{base}/init": capabilities.UPDATE, f"{base}/update": capabilities.UPDATE, **rotations}
-    )
+    needs = {f"{base}/init": capabilities.UPDATE, f"{base}/update": capabilities.UPDATE, ROTATE: capabilities.SUDO}
+    if rotates_root_key:
+        needs[ROTATE_ROOT] = capabilities.SUDO
+    capabilities.check(leader, needs)
     if module.check_mode:
         return {"changed": True, "former_shares_file": "", "share_files": []}
-    wish = {
-        "secret_shares": len(keys) or params["secret_shares"] or status.get("n") or 5,
+
+    request = {
+        "secret_shares": len(public_keys) or params["secret_shares"] or status.get("n") or 5,
         "secret_threshold": params["secret_threshold"] or status.get("t") or 3,
-        **({"pgp_keys": keys} if keys else {}),
     }
-    answer, before = rekey(
+    if public_keys:
+        request["pgp_keys"] = public_keys
+    response, former_file = rekey(
         Rekey(leader, base, has_auto_unseal(status)),
-        kept,
+        location,
         params["backup_dir"],
-        wish,
+        request,
         params["force"],
         params["key_dirs"],
     )
-    _module.mask(module, [*answer["keys"], *answer["keys_base64"]])
+    _module.mask(module, [*response["keys"], *response["keys_base64"]])
     _progress.record("replaced the key shares")
     files: list[str] = []
-    if keys and params["share_dir"]:
+    if public_keys and params["share_dir"]:
         try:
-            files = pgp.write(params["share_dir"], params["pgp_key_files"], answer["keys_base64"])
+            files = pgp.write(params["share_dir"], params["pgp_key_files"], response["keys_base64"])
         except OSError as exc:
             module.warn(
-                f"the encrypted shares are in {kept.place} only, since {params['share_dir']} cannot be written: "
+                f"the encrypted shares are in {location.place} only, since {params['share_dir']} cannot be written: "
                 f"{exc.strerror}"
             )
     try:
-        if new_root:
+        if rotates_root_key:
             leader.put(ROTATE_ROOT, {})
             _progress.record("rotated the root key")
         leader.put(ROTATE, {})
     except RaftError as exc:
-        if new_root:
+        if rotates_root_key:
             raise RaftError(
-                f"the new shares in {kept.place} are valid, but the root key or the data key was not rotated: {exc}. "
-                "Until a rekey has rotated both, an old seal key and an old snapshot can still decrypt new data. Run "
-                "this again"
+                f"the new shares in {location.place} are valid, but the root key or the data key was not rotated: "
+                f"{exc}. Until a rekey has rotated both, an old seal key and an old snapshot can still decrypt new "
+                "data. Run this again"
             ) from exc
         module.warn(f"the new shares are valid, but the data key was not rotated: {exc}. Run: operator rotate")
-    return {"changed": True, "former_shares_file": before, "share_files": files}
+    return {"changed": True, "former_shares_file": former_file, "share_files": files}
 
 
 def main() -> None:

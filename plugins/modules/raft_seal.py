@@ -54,6 +54,7 @@ sealed:
 
 import contextlib
 import time
+import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -77,80 +78,114 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import 
 NEXT_LEADER_TIMEOUT_S = 20.0  # seconds to wait for the remaining servers to elect a leader
 
 
+class Attempt(t.NamedTuple):
+    """A server's status before the request to seal it, and the error if that request failed."""
+
+    node: Node
+    error: RaftError | None
+
+
 def seal(module: AnsibleModule) -> dict[str, object]:
     settings = _module.settings_of(module)
-
-    def work(url: str) -> tuple[Node, RaftError | None]:
-        """Seal one server. Return its previous state and the error, if sealing failed."""
-        (node,) = read_nodes([url], settings)
-        return node, (_may_seal if module.check_mode else _seal)(Client(url, settings)) if _serves(node) else None
-
+    urls = list(dict.fromkeys(url.rstrip("/") for url in module.params["url"]))
     # Seal in parallel: after a break-in, a slow or unreachable server must not delay sealing the others.
-    done = for_each(list(dict.fromkeys(url.rstrip("/") for url in module.params["url"])), work)
-    nodes, faults = [node for node, _fault in done], [fault for _node, fault in done if fault]
-    # A stopped server serves no requests. A server with an untrusted certificate is still running, and has not been
-    # sealed.
-    silent = [node for node in nodes if not node.reachable]
-    unknown, stopped = [node for node in silent if node.untrusted], [node for node in silent if not node.untrusted]
-    if len(silent) == len(nodes):
-        raise Unreachable(f"no server was sealed, because none could be reached: {silent[0].error}")
-    if stopped:
+    attempts = for_each(urls, lambda url: _attempt(url, settings, module.check_mode))
+    nodes = [attempt.node for attempt in attempts]
+    serving = [node for node in nodes if _serves(node)]
+    errors = {node.url: error for node, error in attempts if error}
+    _check_reached(module, nodes)
+    _check_permitted(list(errors.values()), len(serving))
+
+    standby_urls = [url for url, error in errors.items() if _is_standby(error)]
+    failed_urls = [url for url in errors if url not in standby_urls]
+    failures = [errors[url] for url in failed_urls]
+    if module.check_mode:
+        remaining_urls, standby_error = _predict_unsealable(nodes, settings)
+    else:
+        remaining_urls, standby_error = _seal_each_leader(standby_urls, settings)
+    if standby_error and not _is_standby(standby_error):
+        failures.append(standby_error)
+
+    still_unsealed = [node for node in serving if node.url in remaining_urls or node.url in failed_urls]
+    sealed_urls = [node.url for node in serving if node not in still_unsealed]
+    partial_result = {}
+    if sealed_urls and not module.check_mode:
+        partial_result["sealed"] = sealed_urls
+    advice = _manual_seal_advice(still_unsealed)
+    if failures:
+        reasons = "; ".join(map(str, failures))
+        if sealed_urls and any(isinstance(error, Forbidden) for error in errors.values()):
+            advice = f"A standby that lags behind may not have received a new token yet. {advice}"
+        raise RaftError(f"not every server could be sealed: {reasons}. {advice}", **partial_result)
+    _check_trusted(nodes, partial_result)
+    if remaining_urls:
         _module.warn(
             module,
-            f"{', '.join(node.url for node in stopped)}: no response, so nothing was sealed there ({stopped[0].error})",
+            f"{', '.join(remaining_urls)}: cannot be sealed over the API, since no server leads after the others were "
+            f"sealed. They serve no requests, but keep their keys in memory. {advice}",
         )
-    unsealed = [node for node in nodes if _serves(node)]
-    refused = [fault for fault in faults if isinstance(fault, Forbidden)]
-    if (
-        refused
-        and all(isinstance(fault, Forbidden) or _is_standby(fault) for fault in faults)
-        and len(faults) == len(unsealed)
-    ):
+    return _report(module, nodes, sealed_urls)
+
+
+def _attempt(url: str, settings: Settings, check_mode: bool) -> Attempt:
+    """Seal one server, unless it serves no requests anyway."""
+    (node,) = read_nodes([url], settings)
+    if not _serves(node):
+        return Attempt(node, None)
+    client = Client(url, settings)
+    error = _may_seal(client) if check_mode else _seal(client)
+    return Attempt(node, error)
+
+
+def _check_reached(module: AnsibleModule, nodes: list[Node]) -> None:
+    """Raise Unreachable if no server responds. A stopped server serves no requests, so it only causes a warning."""
+    unreachable = [node for node in nodes if not node.reachable]
+    if len(unreachable) == len(nodes):
+        raise Unreachable(f"no server was sealed, because none could be reached: {unreachable[0].error}")
+    stopped = [node for node in unreachable if not node.untrusted]
+    if stopped:
+        urls = ", ".join(node.url for node in stopped)
+        _module.warn(module, f"{urls}: no response, so nothing was sealed there ({stopped[0].error})")
+
+
+def _check_permitted(errors: list[RaftError], serving_count: int) -> None:
+    """Raise Forbidden if no server was sealed, and the token is the only cause."""
+    denials = [error for error in errors if isinstance(error, Forbidden)]
+    other_errors = [error for error in errors if error not in denials and not _is_standby(error)]
+    if denials and not other_errors and len(errors) == serving_count:
         raise Forbidden(
-            f"{refused[0]}; nothing was sealed. The token needs the capabilities update and sudo on sys/seal, which "
+            f"{denials[0]}; nothing was sealed. The token needs the capabilities update and sudo on sys/seal, which "
             "the policy holdfast-seal gives it",
             403,
-            refused[0].url,
+            denials[0].url,
         )
-    standbys = [node.url for node, fault in done if fault and _is_standby(fault)]
-    left, fault = _predict_unsealable(nodes, settings) if module.check_mode else _seal_each_leader(standbys, settings)
-    faults = [fault for fault in (*faults, fault) if fault and not _is_standby(fault)]
-    failed = [node.url for node, fault in done if fault and not _is_standby(fault)]
-    sealed = [node for node in unsealed if node.url not in (*left, *failed)]
-    so_far = _partial_result([] if module.check_mode else [node.url for node in sealed])
-    if faults:
-        unsealed = [node for node in unsealed if node.url in (*left, *failed)]
-        text = f"not every server could be sealed: {'; '.join(map(str, faults))}"
-        cause = "A standby that lags behind may not have received a new token yet. " if refused and sealed else ""
-        raise RaftError(f"{text}. {cause}{_manual_seal_advice(unsealed)}", **so_far)
-    if unknown:
+
+
+def _check_trusted(nodes: list[Node], partial_result: t.Mapping[str, object]) -> None:
+    """Raise Unreachable for a server with an untrusted certificate. It is still running, and has not been sealed."""
+    untrusted = [node for node in nodes if not node.reachable and node.untrusted]
+    if untrusted:
+        urls = ", ".join(node.url for node in untrusted)
         raise Unreachable(
-            f"{', '.join(node.url for node in unknown)}: not sealed, because the TLS certificate check failed "
-            f"({unknown[0].error})",
-            **so_far,
+            f"{urls}: not sealed, because the TLS certificate check failed ({untrusted[0].error})", **partial_result
         )
-    if left:
-        _module.warn(
-            module,
-            f"{', '.join(left)}: cannot be sealed over the API, since no server leads after the others were sealed. "
-            "They serve no requests, but keep their keys in memory. "
-            f"{_manual_seal_advice([node for node in unsealed if node.url in left])}",
-        )
+
+
+def _report(module: AnsibleModule, nodes: list[Node], sealed_urls: list[str]) -> dict[str, object]:
+    """Return the module's result, and warn of sealed servers that a restart would unseal."""
     before = {node.url: node.sealed for node in nodes if node.reachable}
-    after = {**before, **{node.url: True for node in sealed}}
-    shut = [node.url for node in nodes if after.get(node.url) and opens_by_restart(node)]
-    if shut:
-        _module.warn(module, f"{', '.join(shut)}: {OPENS_BY_RESTART}")
-    return {**_module.changes({"sealed": before}, {"sealed": after}), "sealed": [node.url for node in sealed]}
+    after = {**before, **dict.fromkeys(sealed_urls, True)}
+    auto_unseal_urls = [node.url for node in nodes if after.get(node.url) and opens_by_restart(node)]
+    if auto_unseal_urls:
+        _module.warn(module, f"{', '.join(auto_unseal_urls)}: {OPENS_BY_RESTART}")
+    return {**_module.changes({"sealed": before}, {"sealed": after}), "sealed": sealed_urls}
 
 
 def _manual_seal_advice(nodes: list[Node]) -> str:
     """Return advice on clearing the keys from servers that the API cannot seal."""
-    return (
-        "Stop those servers: a restart would unseal them"
-        if any(map(opens_by_restart, nodes))
-        else "Restart those servers: they come up sealed"
-    )
+    if any(opens_by_restart(node) for node in nodes):
+        return "Stop those servers: a restart would unseal them"
+    return "Restart those servers: they come up sealed"
 
 
 def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
@@ -159,53 +194,47 @@ def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str
     Vault can only seal its leader, so the standbys that remain after quorum loss cannot be sealed. Which ones remain
     depends on the elections.
     """
-    unsealed = sorted(
-        (node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys),
-        key=lambda node: not node.is_leader,
-    )
+    unsealed = [node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys]
     if not unsealed:
         return [], None
-    left = [node.url for node in (unsealed[len(unsealed) - len(nodes) // 2 :] if unsealed[0].is_leader else unsealed)]
-    return left, None if unsealed[0].is_leader else _still_led(left, settings)
+    unsealed.sort(key=lambda node: not node.is_leader)
+    urls = [node.url for node in unsealed]
+    if not unsealed[0].is_leader:
+        return urls, _still_led(urls, settings)
+    sealable_count = len(urls) - len(nodes) // 2
+    return urls[sealable_count:], None
 
 
-def _seal_each_leader(left: list[str], settings: Settings) -> tuple[list[str], RaftError | None]:
+def _seal_each_leader(standby_urls: list[str], settings: Settings) -> tuple[list[str], RaftError | None]:
     """Seal each standby as soon as it becomes the leader.
 
     Returns the standbys that never did, and an error if they may still be serving requests.
     """
     waiter = Waiter(NEXT_LEADER_TIMEOUT_S)
-    while left and waiter.left():
-        nodes = read_nodes(left, settings)
-        left = [node.url for node in nodes if _serves(node) or not node.reachable]
-        leader = next((node.url for node in nodes if node.is_leader), "")
-        if not leader:
+    while standby_urls and waiter.left():
+        nodes = read_nodes(standby_urls, settings)
+        standby_urls = [node.url for node in nodes if _serves(node) or not node.reachable]
+        leaders = [node.url for node in nodes if node.is_leader]
+        if not leaders:
             time.sleep(POLL_INTERVAL_S)
             continue
-        fault = _seal(Client(leader, settings))
-        if fault and not _is_standby(fault):
-            return left, fault
-        if not fault:
-            left.remove(leader)
+        leader = leaders[0]
+        error = _seal(Client(leader, settings))
+        if error and not _is_standby(error):
+            return standby_urls, error
+        if not error:
+            standby_urls.remove(leader)
             waiter = Waiter(NEXT_LEADER_TIMEOUT_S)
-    return left, _still_led(left, settings)
+    return standby_urls, _still_led(standby_urls, settings)
 
 
-def _still_led(left: list[str], settings: Settings) -> RaftError | None:
-    """Return an error if the standbys `left` could not be sealed because their leader is a server outside this task, or
-    else None.
-    """
+def _still_led(standby_urls: list[str], settings: Settings) -> RaftError | None:
+    """Return an error if the standbys could not be sealed because their leader is outside this task, or else None."""
     with contextlib.suppress(Unreachable):
-        if left:
-            return RaftError(
-                f"{', '.join(left)}: only its leader can be sealed over the API, {Cluster(left, settings).leader().url}"
-            )
+        if standby_urls:
+            leader = Cluster(standby_urls, settings).leader()
+            return RaftError(f"{', '.join(standby_urls)}: only its leader can be sealed over the API, {leader.url}")
     return None
-
-
-def _partial_result(sealed: list[str]) -> dict[str, object]:
-    """Return the result fields that report which servers a failed run did seal."""
-    return {"sealed": sealed} if sealed else {}
 
 
 def _may_seal(client: Client) -> RaftError | None:
@@ -219,9 +248,9 @@ def _may_seal(client: Client) -> RaftError | None:
     return None
 
 
-def _is_standby(fault: RaftError) -> bool:
+def _is_standby(error: RaftError) -> bool:
     """Return whether the error means that the server can only be sealed while it is the leader."""
-    return isinstance(fault, ApiError) and fault.says("standby")
+    return isinstance(error, ApiError) and error.says("standby")
 
 
 def _serves(node: Node) -> bool:

@@ -326,7 +326,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 
 def as_dict(archive: snapshot_archive.Archive | None) -> dict[str, object]:
-    return {**dataclasses.asdict(archive), "servers": list(archive.servers)} if archive else {}
+    if archive is None:
+        return {}
+    return {**dataclasses.asdict(archive), "servers": list(archive.servers)}
 
 
 def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
@@ -384,44 +386,47 @@ def checked(module: AnsibleModule, file: str) -> dict[str, object]:
 def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, object]:
     """Restore the snapshot in `file`, or a converted copy if the cluster cannot read it."""
     path = module.params["path"]
-    found, contents = read(path, file)
+    archive, contents = read(path, file)
     leader = cluster.leader()
     target = transfer.product_of(leader)
     if target is None or not compatibility.needs_conversion(contents.product, target):
-        return {
-            **send(module, cluster, file, found, contents, target),
-            "conversion": [],
-            "other_product": contents.product != target,
-        }
+        result = send(module, cluster, file, archive, contents, target)
+        return {**result, "conversion": [], "other_product": contents.product != target}
     if not (module.params["convert"] or module.params["leave_behind"]):
         refuse_conversion(module, leader, file, contents, target)
-    beside = os.path.dirname(os.path.abspath(path))
-    with tempfile.TemporaryDirectory(
-        prefix=".snapshot-", dir=beside if os.access(beside, os.W_OK) else None
-    ) as directory:
+
+    snapshot_dir = os.path.dirname(os.path.abspath(path))
+    parent_dir = snapshot_dir if os.access(snapshot_dir, os.W_OK) else None
+    with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=parent_dir) as directory:
         copy = os.path.join(directory, "converted.snap")
-        report = conversion.Converter.of(module, contents, target, [cluster.settings.token]).run(file, copy)
-        if fault := conversion.refusal(report):
-            raise Refused(
-                f"{path} was not converted, and nothing was sent. {'; '.join([*conversion.describe(report), fault])}"
-            )
+        converter = conversion.Converter.of(module, contents, target, [cluster.settings.token])
+        report = converter.run(file, copy)
+        refusal = conversion.refusal(report)
+        if refusal:
+            reasons = "; ".join([*conversion.describe(report), refusal])
+            raise Refused(f"{path} was not converted, and nothing was sent. {reasons}")
         converted, contents = read(path, copy)
-        result = send(module, cluster, copy, dataclasses.replace(converted, made=found.made), contents, target)
+        converted = dataclasses.replace(converted, made=archive.made)
+        result = send(module, cluster, copy, converted, contents, target)
     return {**result, "conversion": conversion.describe(report), "other_product": True}
 
 
 def refuse_conversion(
     module: AnsibleModule, leader: Client, file: str, contents: SnapshotContents, target: Product
 ) -> None:
-    """Raise Refused for another product's snapshot, with what a conversion would leave behind and how to consent to
-    it.
+    """Raise Refused for another product's snapshot.
+
+    The message says what a conversion would leave behind, and how to consent to it.
     """
     details = {}
     try:
-        report = conversion.Converter.of(module, contents, target, [leader.settings.token]).run(file)
-        preview = "; ".join(filter(None, [*conversion.describe(report), conversion.refusal(report)]))
+        converter = conversion.Converter.of(module, contents, target, [leader.settings.token])
+        report = converter.run(file)
+        lines = [*conversion.describe(report), conversion.refusal(report)]
+        preview = "; ".join(line for line in lines if line)
     except RaftError as exc:
-        preview, details = f"unknown, because {exc}", exc.details
+        preview = f"unknown, because {exc}"
+        details = exc.details
     try:
         compatibility.check_product(contents, leader.url, target)
     except Refused as exc:
@@ -433,13 +438,13 @@ def send(
     module: AnsibleModule,
     cluster: Cluster,
     file: str,
-    found: snapshot_archive.Archive,
+    archive: snapshot_archive.Archive,
     contents: SnapshotContents,
     target: Product | None,
 ) -> dict[str, object]:
     """Check and restore a snapshot that the cluster can read."""
     params = module.params
-    archive = as_dict(found)
+    metadata = as_dict(archive)
     job = transfer.Restore(
         cluster=cluster,
         path=params["path"],
@@ -453,38 +458,26 @@ def send(
         seal_key_file=params["seal_key_file"] or "",
         key_dirs=params["key_dirs"],
     )
+
     leader = job.observe()
     job.examine(leader)
-    wanted = _audit.devices_in(json.loads(params["audit_devices"])) if params["audit_devices"] else None
-    for warning in job.examine_audit(target, wanted, params["cluster_shares_file"] or "") if target else ():
-        module.warn(warning)
+    check_audit_devices(module, job, target)
     if job.unproven:
         module.warn(job.unproven)
     if not params["force"]:
-        api_token.check_survives_restore(leader, params["path"], found.made)
+        api_token.check_survives_restore(leader, params["path"], archive.made)
     _module.mask(module, job.shares)
     for url in job.left_out():
         module.warn(f"{url} is sealed or does not respond; the restore does not wait for it")
-    directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
-    backup = params["backup"]
-    if backup:
-        _ephemeral.check(
-            directory, params["allow_ephemeral"], "set backup=false (in the playbook restore: holdfast_backup=false)"
-        )
-    authorised(
-        leader, "update", "snapshot", *(["snapshot-force"] if params["force"] else []), certain=module.check_mode
-    )
-    if backup and module.check_mode:
-        transfer.writable(directory)
-    elif backup:
-        job.keep_present(leader, directory)
+
+    authorise_and_back_up(module, job, leader)
     losses = job.find_losses(leader, params["cluster_shares_file"] or "")
     if module.check_mode:
         for warning in losses.warnings:
             module.warn(warning)
     else:
         perform(module, job, leader, losses.warnings)
-    diff = {"before": {"state": "that of the cluster"}, "after": archive}
+    diff = {"before": {"state": "that of the cluster"}, "after": metadata}
     return {
         "changed": True,
         "diff": diff,
@@ -492,8 +485,40 @@ def send(
         "foreign": job.foreign,
         "retired_keys": job.revives_keys,
         "backup_file": job.backup_file,
-        **archive,
+        **metadata,
     }
+
+
+def check_audit_devices(module: AnsibleModule, job: transfer.Restore, target: Product | None) -> None:
+    """Check that the cluster would work with the snapshot's audit devices."""
+    params = module.params
+    wanted_devices = None
+    if params["audit_devices"]:
+        wanted_devices = _audit.devices_in(json.loads(params["audit_devices"]))
+    if target:
+        for warning in job.examine_audit(target, wanted_devices, params["cluster_shares_file"] or ""):
+            module.warn(warning)
+
+
+def authorise_and_back_up(module: AnsibleModule, job: transfer.Restore, leader: Client) -> None:
+    """Check that the token may restore. With the option `backup`, then save the cluster's current state."""
+    params = module.params
+    directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
+    if params["backup"]:
+        alternative = "set backup=false (in the playbook restore: holdfast_backup=false)"
+        _ephemeral.check(directory, params["allow_ephemeral"], alternative)
+
+    endpoints = ["snapshot"]
+    if params["force"]:
+        endpoints.append("snapshot-force")
+    authorised(leader, "update", *endpoints, certain=module.check_mode)
+
+    if not params["backup"]:
+        return
+    if module.check_mode:
+        transfer.writable(directory)
+    else:
+        job.keep_present(leader, directory)
 
 
 def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses: list[str]) -> None:
@@ -508,12 +533,17 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
         if module.params["wait"]:
             job.finish(leader)
     except RaftError as exc:
-        exc.details.update({"opened": True} if job.opened else {})
-        advice = f". {job.audit_advice}" if job.audit_advice and isinstance(exc, TimedOut) else ""
-        if not job.backup_file and not advice:
+        if job.opened:
+            exc.details["opened"] = True
+        advice = ""
+        if job.backup_file:
+            advice += f"; the state before the restore is in {job.backup_file}"
+        if job.audit_advice and isinstance(exc, TimedOut):
+            advice += f". {job.audit_advice}"
+        if not advice:
             raise
-        text = f"{exc}{job.backup_file and f'; the state before the restore is in {job.backup_file}'}{advice}"
-        raise RaftError(text, **{**exc.details, "backup_file": job.backup_file}) from exc
+        details = {**exc.details, "backup_file": job.backup_file}
+        raise RaftError(f"{exc}{advice}", **details) from exc
     if job.revives_keys:
         module.warn(
             "the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module "
@@ -532,24 +562,25 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
 
 def run(module: AnsibleModule) -> dict[str, object]:
     path = module.params["path"]
+    state = module.params["state"]
     is_predicted = path in _forecast.Forecast.of(module).files and not os.path.lexists(path)
-    if is_predicted and module.params["state"] == "checked":
+    if is_predicted and state == "checked":
         return {"changed": False, **_forecast.unchecked(module, "the snapshot", [path])}
-    if is_predicted and module.params["state"] == "restored":
+    if is_predicted and state == "restored":
         authorised(_module.cluster_of(module).leader(), "update", "snapshot", certain=True)
         return {"changed": True, "backup_file": "", **_forecast.unchecked(module, "the snapshot", [path])}
-    if module.params["state"] == "checked":
+    if state == "checked":
         with snapshot_archive.as_saved(path) as file:
             return checked(module, file)
-    if module.params["state"] == "restored" and not os.path.isfile(path):
+    if state == "restored" and not os.path.isfile(path):
         raise ArchiveError(
             f"{path} does not exist (on the host where the module runs), or is not a file; nothing was restored"
         )
-    if module.params["state"] == "saved":
+    if state == "saved":
         transfer.check_target(path)
     cluster = _module.cluster_of(module)
     transfer.check_storage(cluster)
-    if module.params["state"] == "saved":
+    if state == "saved":
         return saved(module, cluster)
     with snapshot_archive.as_saved(path) as file:
         return restored(module, cluster, file)
@@ -580,8 +611,10 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    saves = module.params["state"] == "saved"
-    assumed = _forecast.predict(module, files=[module.params["path"]]) if saves else {"backup_file": ""}
+    if module.params["state"] == "saved":
+        assumed = _forecast.predict(module, files=[module.params["path"]])
+    else:
+        assumed = {"backup_file": ""}
     _module.run(module, run, assumed)
 
 

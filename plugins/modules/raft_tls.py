@@ -80,14 +80,10 @@ PATH = f"{RAFT}/tls"
 
 
 def due(state: t.Mapping[str, t.Any], days: int, now: datetime.datetime) -> bool:
-    """Return whether the cluster port's CA should be rotated: the newest is at least `days` old, or a rotation is
-    already in progress.
-    """
-    made = max(
-        datetime.datetime.fromisoformat(authority["not_before"].replace("Z", "+00:00"))
-        for authority in state["authorities"]
-    )
-    return bool(state["rotating"]) or now - made >= datetime.timedelta(days=days)
+    """Return whether the cluster port's newest CA is at least `days` old, or a rotation is in progress."""
+    start_times = [authority["not_before"].replace("Z", "+00:00") for authority in state["authorities"]]
+    newest = max(datetime.datetime.fromisoformat(text) for text in start_times)
+    return bool(state["rotating"]) or now - newest >= datetime.timedelta(days=days)
 
 
 def rotate(module: AnsibleModule) -> dict[str, object]:
@@ -96,7 +92,7 @@ def rotate(module: AnsibleModule) -> dict[str, object]:
         state: t.Mapping[str, t.Any] = cluster.leader().get(PATH).data
     except NotFound:
         return {"changed": False, "authorities": []}
-    before = state["authorities"]
+
     changed = due(state, module.params["older_than"], datetime.datetime.now(datetime.timezone.utc))
     if changed or module.check_mode:
         authorised(cluster.leader(), "update", "tls", certain=False)
@@ -105,7 +101,7 @@ def rotate(module: AnsibleModule) -> dict[str, object]:
         _progress.record("began the CA rotation")
         if module.params["wait"]:
             state = _finished(cluster, module)
-    return {"changed": changed, "authorities": state["authorities"] if changed else before}
+    return {"changed": changed, "authorities": state["authorities"]}
 
 
 def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
@@ -116,13 +112,13 @@ def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
     behind: list[str] = []
 
     def read() -> t.Mapping[str, t.Any]:
-        found: t.Mapping[str, t.Any] = cluster.leader().get(PATH).data
-        behind[:] = found["waiting_for"]
-        return found
+        state: t.Mapping[str, t.Any] = cluster.leader().get(PATH).data
+        behind[:] = state["waiting_for"]
+        return state
 
     try:
         return _module.waiter_of(module).until(
-            read, lambda found: not found["rotating"], "the servers' new certificates", (RaftError,)
+            read, lambda state: not state["rotating"], "the servers' new certificates", (RaftError,)
         )
     except TimedOut as exc:
         if not behind:

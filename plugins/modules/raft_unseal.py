@@ -133,10 +133,10 @@ class Server:
 
     url: str
     first: Node | None = None
-    seen: float = 0.0  # time of the first response
+    first_response_time: float = 0.0
     now: Node | None = None
-    given: bool = False  # whether the keys have been submitted
-    fault: RaftError | None = None
+    keys_submitted: bool = False
+    error: RaftError | None = None
 
 
 class Unsealing:
@@ -153,7 +153,8 @@ class Unsealing:
         try:
             self.shares = [] if self.predicted else _module.shares_of(module)
         except KeyStoreError as exc:
-            if sum(bool(module.params[name]) for name in ("shares", "shares_file", "shares_command")) > 1:
+            sources = [name for name in ("shares", "shares_file", "shares_command") if module.params[name]]
+            if len(sources) > 1:
                 raise
             self._no_shares = exc
         self.ignored: list[str] = module.params["ignore"]
@@ -182,10 +183,11 @@ class Unsealing:
             if not node.reachable:
                 raise Unreachable(node.error)
         patience = Waiter(min(AUTO_UNSEAL_TIMEOUT_S, self.waiter.left()))
-        shut = [
-            node for node in nodes if node.sealed and opens_by_restart(node) and not self._takes_recovery_keys(node)
-        ]
-        late = [node for node in shut if not self._opens(node.url, patience)]
+        late = []
+        for node in nodes:
+            unseals_itself = node.sealed and opens_by_restart(node) and not self._takes_recovery_keys(node)
+            if unseals_itself and not self._opens(node.url, patience):
+                late.append(node)
         if self.wait and late:
             raise RaftError(_needs_restart(late))
         return nodes
@@ -200,38 +202,34 @@ class Unsealing:
         return False
 
     def open(self) -> list[Server]:
-        """Submit the unseal keys to every server, wait until all are unsealed, and return those that the task does not
-        skip.
+        """Submit the unseal keys to every server, wait until all are unsealed, and return those that are not skipped.
 
         Raises the error of the first server that cannot be unsealed, or TimedOut with a list of the servers that are
         still sealed.
         """
         servers = for_each(self.urls, self._open)
-        opened = [
-            server.url
-            for server in servers
-            if server.first and server.first.sealed and server.now and not server.now.sealed
-        ]
-        so_far = {"changed": True, "unsealed": opened} if opened else {}
-        for fault in [server.fault for server in servers if server.fault]:
-            fault.details.update(so_far)
-            raise fault
-        found = [server for server in servers if server.now and not self._left_out(server.now)]
-        nodes = [server.now for server in found if server.now]
-        left = [node for node in nodes if self._lacks(node)]
-        if self.wait and left and all(map(opens_by_restart, left)):
-            raise RaftError(_needs_restart(left), **so_far)
-        late = [self._lacks(node) for node in left]
-        if late and (self.wait or not all(node.reachable for node in nodes)):
+        unsealed_urls = [server.url for server in servers if _was_unsealed(server)]
+        partial_result = {"changed": True, "unsealed": unsealed_urls} if unsealed_urls else {}
+        for server in servers:
+            if server.error:
+                server.error.details.update(partial_result)
+                raise server.error
+        included = [server for server in servers if server.now and not self._left_out(server.now)]
+        nodes = [server.now for server in included if server.now]
+        still_sealed = [node for node in nodes if self._why_sealed(node)]
+        if self.wait and still_sealed and all(map(opens_by_restart, still_sealed)):
+            raise RaftError(_needs_restart(still_sealed), **partial_result)
+        reasons = [self._why_sealed(node) for node in still_sealed]
+        if reasons and (self.wait or not all(node.reachable for node in nodes)):
             raise TimedOut(
                 f"timed out after {self.waiter.timeout:g} s waiting for the servers to be unsealed (last state: "
-                f"{'; '.join(late)})",
-                **so_far,
+                f"{'; '.join(reasons)})",
+                **partial_result,
             )
-        if self.wait and opened and len(self.urls) > 1:
+        if self.wait and unsealed_urls and len(self.urls) > 1:
             with contextlib.suppress(RaftError):  # there is no leader if too few servers are unsealed
                 Cluster(self.urls, self.settings, min(ELECTION_TIMEOUT_S, self.waiter.left())).leader()
-        return found
+        return included
 
     def stays_sealed(self, node: Node) -> bool:
         """Predict, for check mode, whether the server would still be sealed after it received the keys."""
@@ -248,34 +246,40 @@ class Unsealing:
         try:
             self.waiter.until(
                 lambda: self._advance(server),
-                lambda node: self._left_out(node) or not self._lacks(node) or self._failed.is_set() or _stuck(server),
+                lambda node: (
+                    self._left_out(node) or not self._why_sealed(node) or self._failed.is_set() or _stuck(server)
+                ),
                 f"{url} to be unsealed",
             )
         except TimedOut:
             pass  # `open` reports all timeouts together
         except RaftError as exc:
-            server.fault = exc
+            server.error = exc
             self._failed.set()
         return server
 
     def _advance(self, server: Server) -> Node:
-        """Query one server's seal status, submit the unseal keys unless that was already done, and return its new
-        status.
+        """Query one server, submit the unseal keys unless that was already done, and return its new status.
 
         Raises RaftError if retrying cannot help.
         """
         client = Client(server.url, within(self.settings, self.waiter))
-        server.now = node = try_node(client)
+        node = try_node(client)
+        server.now = node
         if node.untrusted and not self._left_out(node):
             raise Unreachable(node.error)
-        if not node.reachable or self._left_out(node) or server.given:
+        if not node.reachable or self._left_out(node) or server.keys_submitted:
             return node
         self._check(node)
         if server.first is None:
-            server.first, server.seen = node, time.monotonic()
+            server.first = node
+            server.first_response_time = time.monotonic()
         if node.sealed and takes_shares(node):
             try:
-                (add if self.partial else submit)(client, node, self.shares)
+                if self.partial:
+                    add(client, node, self.shares)
+                else:
+                    submit(client, node, self.shares)
             except Unreachable:
                 if not self.wait:
                     raise
@@ -285,7 +289,7 @@ class Unsealing:
             with contextlib.suppress(Unreachable):
                 submit(client, node, self.shares)
             server.now = try_node(client)
-        server.given = True
+        server.keys_submitted = True
         return server.now
 
     def _takes_recovery_keys(self, node: Node) -> bool:
@@ -307,38 +311,48 @@ class Unsealing:
         if node.reachable and node.initialized and node.sealed and takes_shares(node) and not self.partial:
             needed(node, self.shares)
 
-    def _lacks(self, node: Node) -> str:
+    def _why_sealed(self, node: Node) -> str:
         """Return a message about why the server is still sealed, or "" if there is nothing to wait for.
 
         With the option `partial`, the result is also "" for a server that has accepted some keys and needs more from
         other key holders.
         """
-        if not node.sealed or (self.partial and node.reachable and 0 < node.progress < node.threshold):
+        awaits_key_holders = self.partial and node.reachable and 0 < node.progress < node.threshold
+        if not node.sealed or awaits_key_holders:
             return ""
         if opens_by_restart(node):
             return _needs_restart([node])
         return node.error or f"{node.url} is sealed, {node.progress} of {node.threshold} shares"
 
     def _left_out(self, node: Node) -> bool:
-        return ("unreachable" if not node.reachable else "" if node.initialized else "uninitialized") in self.ignored
+        if not node.reachable:
+            return "unreachable" in self.ignored
+        return not node.initialized and "uninitialized" in self.ignored
 
 
 def _needs_restart(nodes: list[Node]) -> str:
-    if reasons := [f"{node.url}: {node.seal_warning}" for node in nodes if node.seal_warning]:
+    reasons = [f"{node.url}: {node.seal_warning}" for node in nodes if node.seal_warning]
+    if reasons:
         return "; ".join(reasons)
+    urls = ", ".join(node.url for node in nodes)
     return (
-        f"{', '.join(node.url for node in nodes)} is sealed and uses auto-unseal. If it has just started, auto-unseal "
+        f"{urls} is sealed and uses auto-unseal. If it has just started, auto-unseal "
         "is failing, and its log says why. If it was sealed over the API, it unseals only when it is restarted"
     )
 
 
 def _stuck(server: Server) -> bool:
     """Return whether a server with auto-unseal has had more than AUTO_UNSEAL_TIMEOUT_S seconds to unseal itself."""
-    return (
-        server.now is not None
-        and opens_by_restart(server.now)
-        and time.monotonic() - server.seen > AUTO_UNSEAL_TIMEOUT_S
-    )
+    if server.now is None or not opens_by_restart(server.now):
+        return False
+    return time.monotonic() - server.first_response_time > AUTO_UNSEAL_TIMEOUT_S
+
+
+def _was_unsealed(server: Server) -> bool:
+    """Return whether the server has become unsealed during this task."""
+    if server.first is None or server.now is None:
+        return False
+    return server.first.sealed and not server.now.sealed
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -355,22 +369,21 @@ def run(module: AnsibleModule) -> dict[str, object]:
         sealed = {node.url: node.sealed for node in after}
     before = {url: node.sealed for url, node in first.items()}
     changes = _module.changes({"sealed": before}, {"sealed": {url: sealed[url] for url in before}})
-    shut = [node for node in after if sealed[node.url] and opens_by_restart(node)]
-    if shut:
-        _module.warn(module, _needs_restart(shut))
-    unsealed = [url for url, was in before.items() if was and not sealed[url]]
+    needing_restart = [node for node in after if sealed[node.url] and opens_by_restart(node)]
+    if needing_restart:
+        _module.warn(module, _needs_restart(needing_restart))
+    unsealed = [url for url, was_sealed in before.items() if was_sealed and not sealed[url]]
     changes.update(_forecast.predict(module, opened=unsealed))
     if waiting_urls:
         changes.update(_forecast.unchecked(module, "the unseal keys", waiting_urls), changed=True)
     if not job.partial:
         return {**changes, "unsealed": unsealed, "progress": {}}
-    moved = any(first[node.url].progress != node.progress for node in after if node.url in first)
-    return {
-        **changes,
-        "changed": changes["changed"] or moved or (module.check_mode and any(before.values())),
-        "unsealed": unsealed,
-        "progress": {node.url: f"{node.progress} of {node.threshold} shares" for node in after if node.sealed},
-    }
+    has_progressed = any(first[node.url].progress != node.progress for node in after if node.url in first)
+    would_progress = module.check_mode and any(before.values())
+    if has_progressed or would_progress:
+        changes["changed"] = True
+    progress = {node.url: f"{node.progress} of {node.threshold} shares" for node in after if node.sealed}
+    return {**changes, "unsealed": unsealed, "progress": progress}
 
 
 def main() -> None:

@@ -109,16 +109,21 @@ def _report(policies: t.Sequence[t.Mapping[str, t.Any]], waiting: t.Sequence[str
 def finish(module: AnsibleModule) -> dict[str, object]:
     leader = _module.cluster_of(module).leader()
     try:
-        found = leader.get(f"{RAFT}/upgrade").data
+        status = leader.get(f"{RAFT}/upgrade").data
     except NotFound:
         return {"changed": False, "format": 0, "servers": {}}
-    before, after = int(found["format"]), max(int(found["format"]), int(found["next_format"]))
+    before = int(status["format"])
+    after = max(before, int(status["next_format"]))
     if after > before or module.check_mode:
         authorised(leader, "update", "upgrade", certain=False)
-    policies = leader.get(f"{RAFT}/upgrade?policies=true").data.get("policies", []) if after > before else []
+    policies = []
+    if after > before:
+        policies = leader.get(f"{RAFT}/upgrade?policies=true").data.get("policies", [])
     accepted = {name.lower() for name in module.params["accept_policies"]}
     waiting = [policy["name"] for policy in policies if policy["can_grant_policies"] and policy["name"] not in accepted]
-    widened = {"policies": policies, "waiting_for": waiting, "report": _report(policies, waiting)} if policies else {}
+    policy_report = {}
+    if policies:
+        policy_report = {"policies": policies, "waiting_for": waiting, "report": _report(policies, waiting)}
     if waiting:
         after = before
         if not module.check_mode:
@@ -132,8 +137,8 @@ def finish(module: AnsibleModule) -> dict[str, object]:
     return {
         **_module.changes({"format": before}, {"format": after}),
         "format": after,
-        "servers": found["servers"],
-        **widened,
+        "servers": status["servers"],
+        **policy_report,
     }
 
 

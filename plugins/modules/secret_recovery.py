@@ -63,9 +63,8 @@ SPEC = {"location": {"type": "dict", "required": True}}
 
 def main() -> None:
     """Fail with a hint. The action plugin of the same name does the work."""
-    AnsibleModule(argument_spec=SPEC, supports_check_mode=True).fail_json(
-        msg="use the playbook holdfast.raft.recover_secrets"
-    )
+    module = AnsibleModule(argument_spec=SPEC, supports_check_mode=True)
+    module.fail_json(msg="use the playbook holdfast.raft.recover_secrets")
 
 
 if __name__ == "__main__":

@@ -115,27 +115,26 @@ SPEC: dict[str, dict[str, t.Any]] = {
 }
 
 
-def download(params: t.Mapping[str, t.Any], given: t.Mapping[str, t.Any]) -> dict[str, str]:
+def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) -> dict[str, str]:
     """Download the chosen snapshot into the task's temporary directory, as a file that the login user can read."""
-    target = Target(Schedule.parse({**params["schedule"], "environment": given["environment"]}))
+    target = Target(Schedule.parse({**params["schedule"], "environment": action_data["environment"]}))
     files = target.files()
     try:
-        now = max(given["now"], time.time())  # Either clock may be behind, which would hide the newest snapshots.
+        now = max(action_data["now"], time.time())  # Either clock may be behind, which would hide the newest snapshots.
         name = choice.choose(
             files, params["cluster_name"], params["snapshot"], now, params["cluster_id"], params["rebuilt"]
         )
     except Refused as exc:
-        advice = (
-            "Name a snapshot or a cluster ID (in the playbook restore: holdfast_restore_from)"
-            if files
-            else "Check `to` in the schedule, and that a directory is mounted"
-        )
+        if files:
+            advice = "Name a snapshot or a cluster ID (in the playbook restore: holdfast_restore_from)"
+        else:
+            advice = "Check `to` in the schedule, and that a directory is mounted"
         raise Refused(f"In {target.place}, {exc}. Nothing was changed. {advice}") from exc
-    directory = pathlib.Path(given["directory"])
+    directory = pathlib.Path(action_data["directory"])
     path = directory / f"holdfast-{file_safe(params['cluster_name'])}.fetched"
-    for left in directory.parent.glob(f"ansible-tmp-*/{path.name}"):  # A killed run could not delete its copy.
+    for leftover in directory.parent.glob(f"ansible-tmp-*/{path.name}"):  # A killed run could not delete its copy.
         with contextlib.suppress(OSError):
-            left.unlink()
+            leftover.unlink()
     disk = shutil.disk_usage(directory)
     if disk.free - files[name.file] < min(job.RESERVED_BYTES, job.RESERVED_SHARE * disk.total):
         raise RaftError(

@@ -160,26 +160,31 @@ SPEC: dict[str, dict[str, t.Any]] = {
 
 def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any]:
     """Install and run the job. If the action plugin must first provide something, return its name as `needs`."""
-    params, given = module.params, json.loads(module.params["_given"])
+    params = module.params
+    action_data = json.loads(params["_given"])
     if not os.path.isdir("/run/systemd/system"):
         raise RaftError("scheduled snapshots need systemd, which does not run on this host")
     if not module.get_bin_path("rclone") and not module.check_mode:
         return {"needs": "rclone"}
-    schedule = Schedule.parse({**params["schedule"], "environment": given["environment"]})
+    schedule = Schedule.parse({**params["schedule"], "environment": action_data["environment"]})
     url = params["url"].rstrip("/")
     settings = job.Settings(
-        params["cluster_name"], url, given["ca"], given["tls_server_name"], installation.state, schedule
+        params["cluster_name"], url, action_data["ca"], action_data["tls_server_name"], installation.state, schedule
     )
-    token, serves = given["token"] or installation.token, True
+    token = action_data["token"] or installation.token
+    serves = True
     try:
-        needs_token = not given["token"] and not timer.token_works(settings.api(token))
+        needs_token = not action_data["token"] and not timer.token_works(settings.api(token))
     except (Sealed, Unreachable) as exc:
         if not (module.check_mode or isinstance(exc, Sealed)):
             raise
-        needs_token, serves = not token, False
+        needs_token = not token
+        serves = False
     if needs_token and not module.check_mode:
         return {"needs": "token", "sealed": not serves}
-    moved = installation.install(settings, base64.b64decode(given["program"]), "new" if needs_token else token)
+    program = base64.b64decode(action_data["program"])
+    installed_token = "new" if needs_token else token
+    moved = installation.install(settings, program, installed_token)
     if (moved or params["snapshot_now"]) and serves:
         installation.changes.done.append("snapshot")
     if module.check_mode:
@@ -197,7 +202,8 @@ def main() -> None:
     # The action plugin passes secrets as one JSON text. As separate values, Ansible would mask each of them everywhere,
     # even `true`.
     module = AnsibleModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
-    params, result = module.params, {}
+    params = module.params
+    result = {}
     if not params["_given"]:
         module.fail_json(msg="snapshot_job needs its action plugin: call it as holdfast.raft.snapshot_job")
     installation = timer.Timer(module, params["cluster_name"], params["instance"])

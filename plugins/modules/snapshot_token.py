@@ -103,17 +103,22 @@ def is_users_mount(leader: Client) -> bool:
     """Return whether the mount for the job's record exists and holds something else. A denied request counts as no."""
     with contextlib.suppress(Forbidden, NotFound):
         mount = leader.get("sys/mounts").data.get(f"{record.MOUNT}/")
-        if mount is None or mount["type"] not in _kv.ENGINES or _kv.version(mount) != 1:
-            return mount is not None
+        if mount is None:
+            return False
+        if mount["type"] not in _kv.ENGINES or _kv.version(mount) != 1:
+            return True
         keys = leader.get(f"{record.MOUNT}/?list=true").data["keys"]
-        return [f"{record.MOUNT}/{key}" for key in keys] != [record.PATH] or not record.Record.parse(
-            leader.get(record.PATH).data
-        ).every
+        paths = [f"{record.MOUNT}/{key}" for key in keys]
+        if paths != [record.PATH]:
+            return True
+        job_record = record.Record.parse(leader.get(record.PATH).data)
+        return not job_record.every
     return False
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
-    leader, params = _module.cluster_of(module).leader(), module.params
+    params = module.params
+    leader = _module.cluster_of(module).leader()
     if params["state"] == "checked":
         if is_users_mount(leader):
             module.warn(
@@ -136,7 +141,9 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
                 raise
             # Another host's task has enabled the mount meanwhile.
             diff = prepare(leader, params["policy"], module.check_mode)
-        token = "" if module.check_mode else leader.put("auth/token/create-orphan", wanted).body["auth"]["client_token"]
+        token = ""
+        if not module.check_mode:
+            token = leader.put("auth/token/create-orphan", wanted).body["auth"]["client_token"]
     except Forbidden as exc:
         raise RaftError(
             f"the snapshot job of {params['host']} needs a new token, and the token of this run may not create it "
