@@ -244,7 +244,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             ca_cert=self._option("ca_cert", "CACERT"),
             tls_server_name=self._option("tls_server_name", "TLS_SERVER_NAME"),
             timeout=self.get_option("timeout"),
-            given=tuple(urls),
+            user_urls=tuple(urls),
         )
         view, client = _read(Cluster(urls, settings))
         told = {server.node_id: server.api_address for server in view.servers}

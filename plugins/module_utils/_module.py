@@ -139,11 +139,11 @@ def shares() -> Spec:
     }
 
 
-def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterable[str] = ()) -> Settings:
+def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.Iterable[str] = ()) -> Settings:
     """Build the connection settings from the module's options, and mask the token in the module's output.
 
-    Without `needs_token`, a missing token is not an error, because the task itself may create the token file. `given`
-    lists API addresses from options other than `url`.
+    Without `needs_token`, a missing token is not an error, because the task itself may create the token file.
+    `extra_urls` lists API addresses from options other than `url`.
     """
     params = module.params
     if not params["timeout"] > 0:
@@ -187,7 +187,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
         namespace=word(params.get("namespace"), "namespace"),
         timeout=params["timeout"],
         use_proxy=params["use_proxy"],
-        given=(*([params["url"]] if isinstance(params["url"], str) else params["url"]), *given),
+        user_urls=(*([params["url"]] if isinstance(params["url"], str) else params["url"]), *extra_urls),
         deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
     )
 

@@ -129,7 +129,7 @@ def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
 def gate(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     member_urls = [str(url) for url in params["members"].values()]
-    cluster = Cluster(params["url"], _module.settings_of(module, needs_token=False, given=member_urls))
+    cluster = Cluster(params["url"], _module.settings_of(module, needs_token=False, extra_urls=member_urls))
     waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
     write = not module.check_mode
     waiting = _waiting_servers(module, cluster)

@@ -267,7 +267,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     request = join.request_of(params)
     awaited_file = _module.awaited(module)
     member_urls = _member_urls(module)
-    settings = _module.settings_of(module, needs_token=not awaited_file, given=member_urls)
+    settings = _module.settings_of(module, needs_token=not awaited_file, extra_urls=member_urls)
 
     forecast = _forecast.Forecast.of(module)
     waiting_nodes = forecast.waiting([params["url"], *member_urls], settings)

@@ -791,11 +791,11 @@ def _settings(module: AnsibleModule) -> tuple[Settings, str]:
     """
     urls = [entry["url"] for entry in module.params["hosts"]]
     try:
-        return _module.settings_of(module, needs_token=False, given=urls), ""
+        return _module.settings_of(module, needs_token=False, extra_urls=urls), ""
     except KeyStoreError as exc:
         problem = str(exc)
     module.params.update(token=None, token_file=None, token_command=None)
-    return _module.settings_of(module, needs_token=False, given=urls), problem
+    return _module.settings_of(module, needs_token=False, extra_urls=urls), problem
 
 
 def _keys(module: AnsibleModule) -> Keys:

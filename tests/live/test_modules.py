@@ -48,7 +48,7 @@ ALL = ("n1", "n2", "n3")
 
 def leader_of(bao: Bao) -> Client:
     given = tuple(bao.urls(*ALL))
-    return Cluster(given, Settings(token=bao.token, ca_cert=bao.ca, given=given)).leader()
+    return Cluster(given, Settings(token=bao.token, ca_cert=bao.ca, user_urls=given)).leader()
 
 
 def test_bootstrap_and_join_are_idempotent(bao: Bao) -> None:

@@ -65,7 +65,7 @@ class Run:
         )
 
     def __call__(self, overwrite=False, token="", meanwhile=lambda: None, unfinished=(), live=Live):
-        settings = Settings(token or self.server.token, given=(self.server.url,))
+        settings = Settings(token or self.server.token, user_urls=(self.server.url,))
         recovery = Recovery(live(Cluster([self.server.url], settings)), self.wanted, overwrite, lambda _activity: None)
         recovery.compare(self.found, unfinished)
         recovery.check_permissions()

@@ -340,7 +340,7 @@ def test_the_check_names_what_openbao_does_not_declare(tmp_path: pathlib.Path) -
 @pytest.mark.skipif(product(LIVE) != "openbao", reason="only OpenBao can confirm its recorded fields")
 def test_the_recorded_fields_are_those_of_openbao(tmp_path: pathlib.Path) -> None:
     with started(LIVE, tmp_path) as server, Reader(
-        Client(server.url, Settings(token=server.token, given=(server.url,)))
+        Client(server.url, Settings(token=server.token, user_urls=(server.url,)))
     ) as reader:
         assert openbao_fields.fields(reader) == FIELDS
         assert run_module(migration_target.main, server.options())["contents"] == []

@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbi
 
 
 def test_a_response_lasts_briefly_for_one_token_and_until_a_write(server, monkeypatch):
-    settings = api.Settings(server.token, given=(server.url,), recent={})
+    settings = api.Settings(server.token, user_urls=(server.url,), recent={})
     client = api.Client(server.url, settings)
 
     def read_after_change(value):

@@ -248,7 +248,7 @@ def test_snapshots_reach_s3_and_a_wrong_key_is_reported(job: ScheduledJob, endpo
 def test_a_users_own_mount_at_the_path_of_the_record_causes_a_warning(job: ScheduledJob) -> None:
     def is_users() -> bool:
         return snapshot_token.is_users_mount(
-            Client(job.server.url, Settings(token=job.server.token, given=(job.server.url,)))
+            Client(job.server.url, Settings(token=job.server.token, user_urls=(job.server.url,)))
         )
 
     job.run()

@@ -117,7 +117,7 @@ def test_the_static_seal_key_is_proven(program: str, tmp_path: pathlib.Path) -> 
 @pytest.mark.parametrize("program", PRODUCTS[:1] if IS_VAULT else PRODUCTS)
 def test_the_root_key_is_replaced_on_request(program: str, tmp_path: pathlib.Path) -> None:
     def root_key() -> bytes | None:
-        state = present_state(Client(server.url, Settings(token=server.token, given=(server.url,))))
+        state = present_state(Client(server.url, Settings(token=server.token, user_urls=(server.url,))))
         return metadata._decrypted(bytes.fromhex(server.seal_key.read_text()), state._values[metadata.ROOT_KEY])
 
     with started(program, "static", tmp_path) as server:
@@ -260,7 +260,7 @@ def test_a_seal_migration_may_end_just_before_the_keys_are_submitted(
 ) -> None:
     with started(HOLDFAST, seal, tmp_path) as server:
         server.request("PUT", "sys/seal")
-        client = Client(server.url, Settings(token=server.token, given=(server.url,)))
+        client = Client(server.url, Settings(token=server.token, user_urls=(server.url,)))
         outdated = dataclasses.replace(read_node(client), migrates=True)
         unseal.submit(client, outdated, server.shares())
         assert read_node(client).sealed is stays_sealed

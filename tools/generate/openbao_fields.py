@@ -43,7 +43,7 @@ def fields(reader: Reader) -> dict[str, list[str]]:
 
 
 def main(url: str) -> None:
-    with Reader(Client(url, Settings(token=os.environ["BAO_TOKEN"], given=(url,)))) as reader:
+    with Reader(Client(url, Settings(token=os.environ["BAO_TOKEN"], user_urls=(url,)))) as reader:
         lines = [HEADER % reader.version]
         for route, names in sorted(fields(reader).items()):
             text = "\n".join(f"        {line}" for line in textwrap.wrap(" ".join(names), 112))

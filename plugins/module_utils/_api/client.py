@@ -59,7 +59,7 @@ class Settings:
     """The connection settings for all servers of one cluster.
 
     - `timeout`: seconds to wait for a connection, and between two packets.
-    - `given`: the API addresses that the user supplied. All others were reported by servers.
+    - `user_urls`: the API addresses that the user supplied. All others were reported by servers.
     - `deadline`: the monotonic time until which rate-limited requests are retried.
     - `sessions`: the open connections, which copies of these settings share. Each new one would cost two round trips.
     - `recent`: unless it is None, the responses of reads with their times. Each is used again for `RECENT_S`, or until
@@ -76,7 +76,7 @@ class Settings:
     namespace: str | None = None
     timeout: float = 30.0
     use_proxy: bool = False
-    given: tuple[str, ...] = ()
+    user_urls: tuple[str, ...] = ()
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
     sessions: dict[tuple[object, ...], t.Any] = dataclasses.field(default_factory=dict, compare=False, repr=False)
     recent: dict[tuple[object, ...], tuple[float, Response]] | None = dataclasses.field(
@@ -99,9 +99,9 @@ class Settings:
         """
         if not _is_plain(url):
             return False
-        if self.given and all(_is_plain(address) for address in self.given):
+        if self.user_urls and all(_is_plain(address) for address in self.user_urls):
             return False
-        allowed_prefixes = tuple(address.rstrip("/").lower() + "/" for address in self.given)
+        allowed_prefixes = tuple(address.rstrip("/").lower() + "/" for address in self.user_urls)
         return not f"{url}/".lower().startswith(allowed_prefixes)
 
     def reading(self, url: str) -> Settings:
@@ -109,7 +109,7 @@ class Settings:
 
         The token is left out if `url` uses plain HTTP and tokens must not be sent there (see `refuses`).
         """
-        return dataclasses.replace(self, token=None, given=(url,)) if self.refuses(url) else self
+        return dataclasses.replace(self, token=None, user_urls=(url,)) if self.refuses(url) else self
 
 
 @dataclasses.dataclass(frozen=True)

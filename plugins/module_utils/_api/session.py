@@ -119,7 +119,7 @@ def _probe_settings(urls: t.Sequence[str], settings: Settings) -> Settings:
         ca_cert=None,
         ca_path=None,
         validate_certs=False,
-        given=tuple(urls),
+        user_urls=tuple(urls),
         timeout=min(settings.timeout, PROBE_TIMEOUT_S),
     )
 

@@ -118,8 +118,8 @@ def test_members_at_http_are_asked_without_a_token(behind_tls: Lab, plain: Plain
 def test_an_http_address_from_the_user_is_used(lab: Lab, plain: Plain) -> None:
     """The user chose http explicitly, for all addresses or for this one."""
     for given in ((plain.url,), ("https://127.0.0.1:1", f"{plain.url}/")):
-        assert Cluster([plain.url], Settings(token="s.x", given=given, timeout=5)).leader().url == plain.url
-        Client(plain.url, Settings(token="s.x", given=given, timeout=5)).put("sys/x", {})
+        assert Cluster([plain.url], Settings(token="s.x", user_urls=given, timeout=5)).leader().url == plain.url
+        Client(plain.url, Settings(token="s.x", user_urls=given, timeout=5)).put("sys/x", {})
     assert "s.x" in plain.heard
 
 
@@ -127,7 +127,7 @@ def test_an_http_address_from_the_user_is_used(lab: Lab, plain: Plain) -> None:
     "given", [(), ("https://127.0.0.1:1",), ("https://127.0.0.1:1", "http://127.0.0.1"), ("http://h", "https://h")]
 )
 def test_a_discovered_http_address_is_refused(plain: Plain, given: tuple[str, ...]) -> None:
-    client = Client(plain.url, Settings(token="s.x", given=given, timeout=5))
+    client = Client(plain.url, Settings(token="s.x", user_urls=given, timeout=5))
     with pytest.raises(
         Unreachable,
         match=r"the servers report the address http://.*a token is never sent over plain http .*; check api_addr",
