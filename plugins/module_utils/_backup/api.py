@@ -26,7 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 
 CHUNK = 1 << 18
 REDIRECT = 307
-CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
+ERROR_CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
 T = t.TypeVar("T")
 Body = t.Mapping[str, t.Any]
 
@@ -51,7 +51,8 @@ class Api:
     def request(self, method: str, path: str, body: Body | None = None) -> Body:
         """Send a request and return the response's JSON body. A standby's redirect to the leader is followed once."""
         pieces: list[bytes] = []
-        self._exchange(method, path, None if body is None else json.dumps(body), pieces.append, follows=True)
+        payload = None if body is None else json.dumps(body)
+        self._exchange(method, path, payload, pieces.append, follows=True)
         return _decoded(b"".join(pieces), self.parse)
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> None:
@@ -66,37 +67,33 @@ class Api:
         self, method: str, path: str, body: str | t.BinaryIO | None, write: t.Callable[[bytes], t.Any], follows: bool
     ) -> None:
         """Send a request, and pass the response's body to `write`. An error of `write` is raised as it is."""
-        where = f"{self.url}/v1/{path}"
-        headers = {"X-Vault-Request": "true", **({"X-Vault-Token": self.token} if self.token else {})}
+        request_url = f"{self.url}/v1/{path}"
+        headers = {"X-Vault-Request": "true"}
+        if self.token:
+            headers["X-Vault-Token"] = self.token
         if body is not None and not isinstance(body, str):
             headers["Content-Length"] = str(os.fstat(body.fileno()).st_size)
-        with contextlib.closing(_attempt(where, self._connect)) as connection:
-            _attempt(where, lambda: connection.request(method, f"/v1/{path}", body, headers))
-            response = _attempt(where, connection.getresponse)
+        with contextlib.closing(_attempt(request_url, self._connect)) as connection:
+            _attempt(request_url, lambda: connection.request(method, f"/v1/{path}", body, headers))
+            response = _attempt(request_url, connection.getresponse)
             leader = urlsplit(response.getheader("Location", ""))
             if response.status == REDIRECT and follows and leader.scheme == urlsplit(self.url).scheme:
-                dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")._exchange(
-                    method, path, body, write, follows=False
-                )
+                leader_api = dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")
+                leader_api._exchange(method, path, body, write, follows=False)
             elif response.status in (200, 204):
-                while piece := _attempt(where, lambda: response.read(CHUNK)):
+                while piece := _attempt(request_url, lambda: response.read(CHUNK)):
                     write(piece)
                 if response.length:
-                    raise Unreachable(f"the response of {where} ended early")
+                    raise Unreachable(f"the response of {request_url} ended early")
             else:
-                errors = [
-                    " ".join(str(error).split())
-                    for error in _decoded(_attempt(where, response.read)).get("errors") or ()
-                ]
-                text = f"{where} answered {response.status}: {'; '.join(errors) or 'no reason given'}"
-                raise CLASSES.get(response.status, ApiError)(text, response.status, where, errors)
+                raise _api_error(request_url, response.status, _attempt(request_url, response.read))
 
     def _connect(self) -> http.client.HTTPConnection:
         parts = urlsplit(self.url)
-        secure, host = parts.scheme == "https", parts.hostname or ""
-        connection = http.client.HTTPConnection(
-            host, parts.port or (443 if secure else 80), timeout=self.timeout, blocksize=CHUNK
-        )
+        secure = parts.scheme == "https"
+        host = parts.hostname or ""
+        default_port = 443 if secure else 80
+        connection = http.client.HTTPConnection(host, parts.port or default_port, timeout=self.timeout, blocksize=CHUNK)
         connection.connect()
         if secure:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -109,12 +106,22 @@ class Api:
         return connection
 
 
-def _attempt(where: str, step: t.Callable[[], T]) -> T:
-    """Run one step of the request to `where`. Raise Unreachable if the connection fails."""
+def _attempt(request_url: str, step: t.Callable[[], T]) -> T:
+    """Run one step of the request to `request_url`. Raise Unreachable if the connection fails."""
     try:
         return step()
     except (OSError, http.client.HTTPException) as exc:
-        raise Unreachable(f"the request to {where} failed: {getattr(exc, 'strerror', None) or exc}") from exc
+        reason = getattr(exc, "strerror", None) or exc
+        raise Unreachable(f"the request to {request_url} failed: {reason}") from exc
+
+
+def _api_error(request_url: str, status: int, content: bytes) -> ApiError:
+    """Return the exception for a response with an error status."""
+    raw_errors = _decoded(content).get("errors") or ()
+    errors = [" ".join(str(error).split()) for error in raw_errors]
+    reason = "; ".join(errors) or "no reason given"
+    error_class = ERROR_CLASSES.get(status, ApiError)
+    return error_class(f"{request_url} answered {status}: {reason}", status, request_url, errors)
 
 
 def _decoded(content: bytes, parse: t.Callable[[bytes], t.Any] = json.loads) -> Body:

@@ -28,11 +28,9 @@ CLUSTER_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f-]+)?")
 
 def is_valid(wanted: str) -> bool:
     """Return whether `wanted` is `latest`, a cluster ID or the name of a snapshot."""
-    return (
-        wanted == LATEST
-        or bool(CLUSTER_ID.fullmatch(wanted))
-        or ("/" not in wanted and SnapshotName.parse(wanted) is not None)
-    )
+    if wanted == LATEST or CLUSTER_ID.fullmatch(wanted):
+        return True
+    return "/" not in wanted and SnapshotName.parse(wanted) is not None
 
 
 def choose(
@@ -46,26 +44,24 @@ def choose(
     into question. `running` is the ID of the running cluster, if it is known. With `rebuilt`, that cluster's snapshots
     are never the latest.
     """
-    stored, running = complete(files, cluster, now), running[:ID_LENGTH]
-    newest = {name.cluster_id: name for name in stored}
+    stored = complete(files, cluster, now)
+    running = running[:ID_LENGTH]
+    newest_by_id = {name.cluster_id: name for name in stored}
     if named := SnapshotName.parse(wanted):
-        if wanted in files and wanted + CHECKSUM in files:
+        if wanted not in files:
+            cause = f"there is no {wanted}"
+        elif wanted + CHECKSUM not in files:
+            cause = f"{wanted} has no checksum file, so its upload was never finished"
+        else:
             return named
-        cause = (
-            f"{wanted} has no checksum file, so its upload was never finished"
-            if wanted in files
-            else f"there is no {wanted}"
-        )
     elif wanted != LATEST:
-        if wanted[:ID_LENGTH] in newest:
-            return newest[wanted[:ID_LENGTH]]
+        if wanted[:ID_LENGTH] in newest_by_id:
+            return newest_by_id[wanted[:ID_LENGTH]]
         cause = f"there is no complete snapshot of a cluster {cluster} with the ID {wanted}"
     else:
-        candidates = [
-            name
-            for name in newest.values()
-            if not (rebuilt and name.cluster_id == running) and not name.is_replaced(files)
-        ]
+        candidates = [name for name in newest_by_id.values() if not name.is_replaced(files)]
+        if rebuilt:
+            candidates = [name for name in candidates if name.cluster_id != running]
         if len(candidates) == 1:
             return candidates[0]
         if candidates:
@@ -74,15 +70,22 @@ def choose(
                 "one is empty"
             )
         else:
-            cause = f"there is no complete snapshot of {'an earlier' if newest else 'a'} cluster named {cluster}"
-    raise Refused(f"{cause}. Stored: {_listing(stored, running)}" if stored else cause)
+            article = "an earlier" if newest_by_id else "a"
+            cause = f"there is no complete snapshot of {article} cluster named {cluster}"
+    if stored:
+        cause += f". Stored: {_listing(stored, running)}"
+    raise Refused(cause)
 
 
 def _listing(stored: t.Sequence[SnapshotName], running: str) -> str:
     """Describe the snapshots of each cluster ID. `stored` has the oldest first."""
     parts = []
-    for identity in dict.fromkeys(name.cluster_id for name in stored):
-        own = [name.file for name in stored if name.cluster_id == identity]
-        span = own[0] if len(own) == 1 else f"{len(own)} snapshots from {own[0]} to {own[-1]}"
-        parts.append(f"ID {identity}{' (the running cluster)' if identity == running else ''} has {span}")
+    for cluster_id in dict.fromkeys(name.cluster_id for name in stored):
+        files = [name.file for name in stored if name.cluster_id == cluster_id]
+        if len(files) == 1:
+            span = files[0]
+        else:
+            span = f"{len(files)} snapshots from {files[0]} to {files[-1]}"
+        note = " (the running cluster)" if cluster_id == running else ""
+        parts.append(f"ID {cluster_id}{note} has {span}")
     return "; ".join(parts)

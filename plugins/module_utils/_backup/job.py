@@ -39,15 +39,21 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive
 
 # Files in the directory of the settings.
-SETTINGS, TOKEN, REQUEST = "settings.json", "token", "request.json"
+SETTINGS = "settings.json"
+TOKEN = "token"
+REQUEST = "request.json"
 # Files in the directory of the state.
-DOWNLOAD, UNFINISHED, ERROR, METRICS = "download", "unfinished", "error", "metrics.prom"
+DOWNLOAD = "download"
+UNFINISHED = "unfinished"
+ERROR = "error"
+METRICS = "metrics.prom"
 
 REQUEST_LIFETIME_S = 600  # A request that a killed playbook has left behind ends after this time.
 RENEW_AFTER_S = 3600
 TOKEN_ATTEMPTS = 5  # A standby of OpenBao may not know a new token yet.
 # The smaller of these stays free, because the server may use the same disk.
-RESERVED_BYTES, RESERVED_SHARE = 1 << 30, 0.05
+RESERVED_BYTES = 1 << 30
+RESERVED_SHARE = 0.05
 DEAD_TOKEN = (
     "the cluster does not accept the job's token; run the playbook holdfast.raft.snapshot_schedule to replace it"
 )
@@ -66,8 +72,9 @@ class Settings:
 
     @classmethod
     def read(cls, directory: pathlib.Path) -> Settings:
-        given = json.loads((directory / SETTINGS).read_text(encoding="utf-8"))
-        return cls(**{**given, "schedule": Schedule(**given["schedule"])})
+        fields = json.loads((directory / SETTINGS).read_text(encoding="utf-8"))
+        fields["schedule"] = Schedule(**fields["schedule"])
+        return cls(**fields)
 
     def text(self) -> str:
         return json.dumps(dataclasses.asdict(self), indent=2, sort_keys=True) + "\n"
@@ -99,26 +106,30 @@ class Request:
         return request if abs(time.time() - request.made) < REQUEST_LIFETIME_S else None
 
 
-def is_due(schedule: Schedule, newest: int, known: Record, request: Request | None, now: float) -> bool:
+def is_due(schedule: Schedule, newest: int, last_record: Record, request: Request | None, now: float) -> bool:
     """Return whether to store a snapshot. `newest` is the time of the newest complete one, or 0.
 
     One may begin up to half a tick early, so that the intervals do not grow by a tick each.
     """
-    requested = request is not None and request.snapshot and newest < request.made
-    failed = bool(known.error) and newest < known.begun <= now
-    return requested or failed or now - newest >= schedule.every - schedule.tick / 2
+    if request is not None and request.snapshot and newest < request.made:
+        return True
+    last_attempt_failed = bool(last_record.error) and newest < last_record.begun <= now
+    if last_attempt_failed:
+        return True
+    age = now - newest
+    return age >= schedule.every - schedule.tick / 2
 
 
 class Job:
     """One run of the job."""
 
     def __init__(self, settings: Settings, token: str, request: Request | None) -> None:
-        self._settings, self._schedule, self._request = settings, settings.schedule, request
-        self._api, self._target, self._state = (
-            settings.api(token),
-            Target(settings.schedule),
-            pathlib.Path(settings.state),
-        )
+        self._settings = settings
+        self._schedule = settings.schedule
+        self._request = request
+        self._api = settings.api(token)
+        self._target = Target(settings.schedule)
+        self._state = pathlib.Path(settings.state)
         self._record = Record()
         self._cluster_id = ""
 
@@ -142,7 +153,8 @@ class Job:
         with contextlib.suppress(NotFound):
             self._record = Record.parse(self._api.request("GET", record.PATH)["data"])
         try:
-            return self._lead() if self._api.request("GET", "sys/leader").get("is_self") else ""
+            is_leader = self._api.request("GET", "sys/leader").get("is_self")
+            return self._lead() if is_leader else ""
         finally:
             self._write_metrics()
 
@@ -150,7 +162,8 @@ class Job:
         for _attempt in range(TOKEN_ATTEMPTS):
             with contextlib.suppress(Forbidden):
                 token = self._api.request("GET", "auth/token/lookup-self")["data"]
-                if token["creation_ttl"] - token["ttl"] > min(RENEW_AFTER_S, token["creation_ttl"] / 4):
+                since_renewal = token["creation_ttl"] - token["ttl"]
+                if since_renewal > min(RENEW_AFTER_S, token["creation_ttl"] / 4):
                     self._write("auth/token/renew-self", {}, "the job's token could not be renewed")
                 return
             time.sleep(1)
@@ -158,7 +171,7 @@ class Job:
 
     def _lead(self) -> str:
         """Store a snapshot if one is due, delete the surplus ones, and update the record."""
-        said = ""
+        log_line = ""
         if self._record.is_ahead(time.time()):  # That time would keep the alert from firing.
             self._note(stored=0, file="")
         try:
@@ -166,7 +179,7 @@ class Job:
             newest = max((name.time for name in self._complete(files)), default=0)
             if is_due(self._schedule, newest, self._record, self._request, time.time()):
                 self._delete_unfinished(files)
-                said = self._store(newest)
+                log_line = self._store(newest)
                 files = self._target.files()
             stored = self._complete(files)
             if not stored:
@@ -178,15 +191,15 @@ class Job:
             self._note(error=_reason(exc))
             raise
         self._note(error="")
-        return said
+        return log_line
 
     def _complete(self, files: t.Collection[str]) -> list[SnapshotName]:
         """Return this cluster's complete snapshots.
 
         Those of an earlier cluster with the same name are never touched.
         """
-        found = names.complete(files, self._settings.cluster, time.time())
-        return [name for name in found if self._cluster_id.startswith(name.cluster_id)]
+        snapshots = names.complete(files, self._settings.cluster, time.time())
+        return [name for name in snapshots if self._cluster_id.startswith(name.cluster_id)]
 
     def _store(self, newest: int) -> str:
         """Download a snapshot, verify it, upload it, and mark it as complete."""
@@ -232,38 +245,47 @@ class Job:
 
         They are not deleted, because a target may forbid that.
         """
-        replaced = self._request.replaces[: names.ID_LENGTH] if self._request else ""
-        found = [
-            name for name in names.complete(files, self._settings.cluster, time.time()) if name.cluster_id == replaced
-        ]
-        if found and not self._cluster_id.startswith(replaced) and not found[0].is_replaced(files):
-            text = (
-                f"The cluster with the ID {replaced} was empty when a migration replaced its data. Its snapshots can "
-                "be deleted.\n"
-            )
-            self._target.write(names.replaced_mark(self._settings.cluster, replaced), text)
+        if not self._request:
+            return
+        replaced_id = self._request.replaces[: names.ID_LENGTH]
+        if self._cluster_id.startswith(replaced_id):
+            return
+        snapshots = names.complete(files, self._settings.cluster, time.time())
+        empty_snapshots = [name for name in snapshots if name.cluster_id == replaced_id]
+        if not empty_snapshots or empty_snapshots[0].is_replaced(files):
+            return
+        text = (
+            f"The cluster with the ID {replaced_id} was empty when a migration replaced its data. "
+            "Its snapshots can be deleted.\n"
+        )
+        self._target.write(names.replaced_mark(self._settings.cluster, replaced_id), text)
 
     def _delete_unfinished(self, files: t.Collection[str]) -> None:
         """Delete what failed uploads have left at the target, so that such files do not pile up."""
-        own = ""
+        own_upload = ""
         with contextlib.suppress(FileNotFoundError):
-            own = (self._state / UNFINISHED).read_text(encoding="utf-8")
+            own_upload = (self._state / UNFINISHED).read_text(encoding="utf-8")
         with contextlib.suppress(RaftError):  # A target that forbids deletions must still get snapshots.
-            for file in names.leftovers(files, self._settings.cluster, own, time.time() - TRANSFER_TIMEOUT_S):
+            abandoned_before = time.time() - TRANSFER_TIMEOUT_S
+            for file in names.leftovers(files, self._settings.cluster, own_upload, abandoned_before):
                 self._target.delete(file)
             (self._state / UNFINISHED).unlink(missing_ok=True)
 
     def _delete_surplus(self, files: t.Collection[str]) -> None:
-        """Delete all but the newest `keep` snapshots.
+        """Delete all but the newest `keep` snapshots, or none if `keep` is 0.
 
         The checksum goes last, because a snapshot without one would stay for ever.
         """
         keep = self._schedule.keep
-        for name in self._complete(files)[:-keep] if keep else ():
-            # This one has the newest data, even if a wrong clock has given others later names.
-            if name.time != self._record.begun:
-                self._target.delete(name.file)
-                self._target.delete(name.file + CHECKSUM)
+        if not keep:
+            return
+        oldest_first = self._complete(files)
+        surplus = oldest_first[:-keep]
+        for name in surplus:
+            if name.time == self._record.begun:
+                continue  # This one has the newest data, even if a wrong clock has given others later names.
+            self._target.delete(name.file)
+            self._target.delete(name.file + CHECKSUM)
 
     def _note(self, **fields: t.Any) -> None:
         """Update the record in the cluster."""
@@ -286,7 +308,7 @@ class Job:
         """Write the record's times for the textfile collector of Prometheus's node exporter."""
         labels = f'{{cluster="{names.file_safe(self._settings.cluster)}"}}'
         lines = []
-        for name, about, value in (
+        for name, help_text, value in (
             (
                 "stored_timestamp_seconds",
                 "Unix time of the newest snapshot that was stored and read back, or 0.",
@@ -295,18 +317,16 @@ class Job:
             ("interval_seconds", "Interval of the scheduled snapshots.", self._schedule.every),
         ):
             metric = f"holdfast_snapshot_{name}"
-            lines += [f"# HELP {metric} {about}", f"# TYPE {metric} gauge", f"{metric}{labels} {value}"]
+            lines += [f"# HELP {metric} {help_text}", f"# TYPE {metric} gauge", f"{metric}{labels} {value}"]
         with contextlib.suppress(OSError):  # With a full disk, the old time stays and the alert fires.
             _files.write(str(self._state / METRICS), ("\n".join(lines) + "\n").encode(), 0o644)
 
 
 def _reason(error: Exception) -> str:
     """Return the message for an error of the job."""
-    return (
-        f"the job cannot use its local files ({error}); if a disk is full, make room"
-        if isinstance(error, OSError)
-        else str(error)
-    )
+    if isinstance(error, OSError):
+        return f"the job cannot use its local files ({error}); if a disk is full, make room"
+    return str(error)
 
 
 def _interrupt(_number: int, _frame: t.Any) -> None:
@@ -322,14 +342,16 @@ def main() -> int:
     signal.signal(signal.SIGTERM, _interrupt)
     directory = pathlib.Path(sys.argv[1])
     settings = Settings.read(directory)
-    error = pathlib.Path(settings.state, ERROR)
-    error.unlink(missing_ok=True)
+    error_file = pathlib.Path(settings.state, ERROR)
+    error_file.unlink(missing_ok=True)
     try:
-        said = Job(settings, (directory / TOKEN).read_text(encoding="utf-8").strip(), Request.read(directory)).run()
+        token = (directory / TOKEN).read_text(encoding="utf-8").strip()
+        log_line = Job(settings, token, Request.read(directory)).run()
     except (RaftError, OSError) as exc:
         sys.stderr.write(f"{_reason(exc)}\n")
         with contextlib.suppress(OSError):
-            error.write_text(_reason(exc), encoding="utf-8")
+            error_file.write_text(_reason(exc), encoding="utf-8")
         return 1
-    sys.stdout.write(f"{said}\n" if said else "")
+    if log_line:
+        sys.stdout.write(f"{log_line}\n")
     return 0

@@ -2,8 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The names of snapshot files, which hold the cluster's name and ID and the time:
-`production-1a2b3c4d-20260101T020000Z.snap`.
+"""The names of snapshot files.
+
+They hold the cluster's name and ID and the time: `production-1a2b3c4d-20260101T020000Z.snap`.
 """
 
 from __future__ import annotations
@@ -42,15 +43,14 @@ class SnapshotName:
     @classmethod
     def parse(cls, file: str) -> SnapshotName | None:
         """Return the parts of a file's name, or None if it is not named like a snapshot."""
-        found = NAME.fullmatch(file)
+        match = NAME.fullmatch(file)
+        if not match:
+            return None
         try:
-            return (
-                cls(calendar.timegm(time.strptime(found["time"], TIME_FORMAT)), found["cluster"], found["id"])
-                if found
-                else None
-            )
+            begun = calendar.timegm(time.strptime(match["time"], TIME_FORMAT))
         except ValueError:
             return None
+        return cls(begun, match["cluster"], match["id"])
 
     def is_replaced(self, files: t.Collection[str]) -> bool:
         """Return whether the snapshot is of an empty cluster that a migration has replaced.
@@ -61,7 +61,8 @@ class SnapshotName:
 
     @property
     def file(self) -> str:
-        return f"{self.cluster}-{self.cluster_id}-{time.strftime(TIME_FORMAT, time.gmtime(self.time))}.snap"
+        timestamp = time.strftime(TIME_FORMAT, time.gmtime(self.time))
+        return f"{self.cluster}-{self.cluster_id}-{timestamp}.snap"
 
 
 def file_safe(cluster: str) -> str:
@@ -79,19 +80,34 @@ def complete(files: t.Collection[str], cluster: str, now: float) -> list[Snapsho
 
     A name from the future does not count. Otherwise a host with a wrong clock could stop all later snapshots.
     """
-    names = filter(None, (SnapshotName.parse(file) for file in files if file + CHECKSUM in files))
-    return sorted(name for name in names if name.cluster == file_safe(cluster) and name.time <= now + CLOCK_TOLERANCE_S)
+    snapshots = []
+    for file in files:
+        if file + CHECKSUM not in files:
+            continue
+        name = SnapshotName.parse(file)
+        if name is None or name.cluster != file_safe(cluster):
+            continue
+        if name.time <= now + CLOCK_TOLERANCE_S:
+            snapshots.append(name)
+    return sorted(snapshots)
 
 
-def leftovers(files: t.Collection[str], cluster: str, own: str, before: float) -> list[str]:
-    """Return the files that cut uploads have left: that of the snapshot `own`, and any that began before the Unix time
-    `before`.
+def leftovers(files: t.Collection[str], cluster: str, own_upload: str, before: float) -> list[str]:
+    """Return the files that interrupted uploads have left.
 
-    Of the latter, only rclone's temporary files count. A snapshot without a checksum may have been put there by hand.
+    They belong to the snapshot `own_upload`, or to any that began before the Unix time `before`. Of the latter, only
+    rclone's temporary files count. A snapshot without a checksum may have been put there by hand.
     """
-    found = [own] if own in files and own + CHECKSUM not in files else []
-    for partial in filter(None, map(PARTIAL.fullmatch, files)):
+    unfinished = []
+    if own_upload in files and own_upload + CHECKSUM not in files:
+        unfinished.append(own_upload)
+    for file in files:
+        partial = PARTIAL.fullmatch(file)
+        if not partial:
+            continue
         name = SnapshotName.parse(partial[1])
-        if name and name.cluster == file_safe(cluster) and (name.file == own or name.time < before):
-            found.append(partial[0])
-    return found
+        if name is None or name.cluster != file_safe(cluster):
+            continue
+        if name.file == own_upload or name.time < before:
+            unfinished.append(file)
+    return unfinished

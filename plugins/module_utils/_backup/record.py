@@ -41,13 +41,11 @@ class Record:
     def parse(cls, data: t.Mapping[str, t.Any]) -> Record:
         """Return the record in a response's data. Fields that are unknown or of the wrong type are ignored."""
         defaults = dataclasses.asdict(cls())
-        return cls(
-            **{
-                name: value
-                for name, value in data.items()
-                if name in defaults and isinstance(value, type(defaults[name]))
-            }
-        )
+        fields = {}
+        for name, value in data.items():
+            if name in defaults and isinstance(value, type(defaults[name])):
+                fields[name] = value
+        return cls(**fields)
 
     def is_ahead(self, now: float) -> bool:
         """Return whether the newest stored snapshot has a time in the future, so that its age is unknown."""

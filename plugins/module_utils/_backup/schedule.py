@@ -38,23 +38,26 @@ class Schedule:
     metrics_dir: str = ""
 
     @classmethod
-    def parse(cls, given: t.Any) -> Schedule:
+    def parse(cls, setting: t.Any) -> Schedule:
         """Return the settings in a dictionary.
 
         Raise RaftError for an invalid one, without quoting a value that may be secret.
         """
-        if not isinstance(given, dict):
+        if not isinstance(setting, dict):
             raise RaftError(f"it must be a dictionary such as {EXAMPLE}, or false")
-        values = {name: value for name, value in given.items() if value is not None}
+        values = {name: value for name, value in setting.items() if value is not None}
         for name in sorted(set(map(str, values)) - set(KEYS)):
-            like = difflib.get_close_matches(name, KEYS, n=1)
-            raise RaftError(
-                f"it has the unknown key {name}; "
-                f"{f'did you mean {like[0]}?' if like else 'its keys are ' + ', '.join(KEYS)}"
-            )
+            similar_keys = difflib.get_close_matches(name, KEYS, n=1)
+            if similar_keys:
+                hint = f"did you mean {similar_keys[0]}?"
+            else:
+                hint = "its keys are " + ", ".join(KEYS)
+            raise RaftError(f"it has the unknown key {name}; {hint}")
         interval = str(values.get("every", cls.every)).strip()
         every = int(seconds(interval))
-        if every < (SHORTEST_INTERVAL_S if interval[-1].isalpha() else SHORTEST_WITHOUT_UNIT_S):
+        has_unit = interval[-1].isalpha()
+        shortest = SHORTEST_INTERVAL_S if has_unit else SHORTEST_WITHOUT_UNIT_S
+        if every < shortest:
             raise RaftError(f"every must be at least {SHORTEST_INTERVAL_S}s, and needs a unit, as in 1h")
         keep = str(values.get("keep", cls.keep))
         if not keep.isdecimal():
@@ -62,9 +65,9 @@ class Schedule:
         metrics_dir = str(values.get("metrics_dir") or "")
         if metrics_dir and not metrics_dir.startswith("/"):
             raise RaftError("metrics_dir must be an absolute path")
-        return cls(
-            _target(values.get("to")), every, int(keep), _environment(values.get("environment") or {}), metrics_dir
-        )
+        target = _target(values.get("to"))
+        environment = _environment(values.get("environment") or {})
+        return cls(target, every, int(keep), environment, metrics_dir)
 
     @property
     def directory(self) -> str:
@@ -77,8 +80,8 @@ class Schedule:
         return max(2, min(LONGEST_TICK_S, self.every // 6))
 
 
-def _target(given: t.Any) -> str:
-    to = given.strip() if isinstance(given, str) else ""
+def _target(setting: t.Any) -> str:
+    to = setting.strip() if isinstance(setting, str) else ""
     if not to or not to.isprintable():
         raise RaftError(f"it needs `to`, which is a directory or an rclone remote, as in {EXAMPLE}")
     if to.startswith("/"):
@@ -99,10 +102,12 @@ def _target(given: t.Any) -> str:
     return to if to.endswith(":/") else to.rstrip("/")
 
 
-def _environment(given: t.Any) -> dict[str, str]:
-    if not isinstance(given, dict) or not all(re.fullmatch(r"[A-Za-z_]\w*", str(name), re.ASCII) for name in given):
+def _environment(setting: t.Any) -> dict[str, str]:
+    if not isinstance(setting, dict) or not all(re.fullmatch(r"[A-Za-z_]\w*", str(name), re.ASCII) for name in setting):
         raise RaftError("environment must be a dictionary of environment variables, such as {RCLONE_S3_PROVIDER: AWS}")
-    for name, value in given.items():
+    environment = {}
+    for name, value in setting.items():
         if not isinstance(value, (str, int, float)) or "\0" in str(value):
             raise RaftError(f"the value of {name} in environment must be text")
-    return {str(name): str(value).lower() if isinstance(value, bool) else str(value) for name, value in given.items()}
+        environment[str(name)] = str(value).lower() if isinstance(value, bool) else str(value)
+    return environment

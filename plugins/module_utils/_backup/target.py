@@ -65,7 +65,7 @@ class Target:
 
     def __init__(self, schedule: Schedule) -> None:
         self.place = schedule.to
-        self._given = schedule.environment
+        self._environment = schedule.environment
 
     def files(self) -> dict[str, int]:
         """Return the size of each file by its name. A directory that does not exist yet is empty."""
@@ -73,9 +73,8 @@ class Target:
         # Without the final slash, rclone would ask whether the directory is an object, which a key for its files may
         # not do.
         try:
-            self._run(
-                "list", ["lsjson", "--files-only", "--no-modtime", "--no-mimetype"], self._path(""), write=output.append
-            )
+            command = ["lsjson", "--files-only", "--no-modtime", "--no-mimetype"]
+            self._run("list", command, self._path(""), write=output.append)
         except RcloneError as exc:
             if exc.status == DIRECTORY_NOT_FOUND:
                 return {}
@@ -124,7 +123,8 @@ class Target:
         self._run("delete from", ["deletefile"], self._path(name))
 
     def _path(self, name: str) -> str:
-        return f"{self.place}{'' if self.place.endswith((':', '/')) else '/'}{name}"
+        separator = "" if self.place.endswith((":", "/")) else "/"
+        return f"{self.place}{separator}{name}"
 
     def _read(self, name: str, write: t.Callable[[bytes], t.Any] | None = None) -> str:
         """Read a file, passing it to `write` if that is given, and return its hash."""
@@ -158,7 +158,7 @@ class Target:
             try:
                 process = subprocess.Popen(  # pylint: disable=consider-using-with,subprocess-popen-preexec-fn
                     ["rclone", *command, "--", *paths],
-                    env={**inherited, **DEFAULTS, **self._given},
+                    env={**inherited, **DEFAULTS, **self._environment},
                     stdin=subprocess.DEVNULL,
                     stdout=subprocess.PIPE,
                     stderr=errors,
@@ -176,15 +176,16 @@ class Target:
                 write(piece)
             if status := process.wait():
                 errors.seek(0)
-                reason = (
-                    f"it was killed, or took more than {timeout:g} s" if status < 0 else self._reason(errors.read())
-                )
+                if status < 0:
+                    reason = f"it was killed, or took more than {timeout:g} s"
+                else:
+                    reason = self._reason(errors.read())
                 raise RcloneError(f"rclone cannot {verb} {self.place}: {reason}", status)
 
     def _reason(self, log: bytes) -> str:
         """Return the last message in rclone's log on one line, without its timestamp and without secrets."""
         text = log.decode("utf-8", "replace")
-        for name, value in self._given.items():
+        for name, value in self._environment.items():
             if value and SECRET_NAME.search(name):
                 text = text.replace(value, "(hidden)")
         last = re.split(r"(?m)^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d ", text)[-1]
@@ -196,16 +197,18 @@ def _job_account() -> pwd.struct_passwd | None:
 
     A network file system may deny access to root.
     """
-    with contextlib.suppress(KeyError):
-        return pwd.getpwnam(ACCOUNT) if os.geteuid() == 0 else None
-    return None
+    if os.geteuid() != 0:
+        return None
+    try:
+        return pwd.getpwnam(ACCOUNT)
+    except KeyError:
+        return None
 
 
 def _preparation(account: pwd.struct_passwd | None) -> t.Callable[[], None]:
-    """Return a function for a new process to call, so that it runs under `account` and is killed when this process
-    ends.
-    """
-    prctl, parent = ctypes.CDLL(None).prctl, os.getpid()
+    """Return a function that makes a new process run under `account`, and be killed when this process ends."""
+    prctl = ctypes.CDLL(None).prctl
+    parent = os.getpid()
     switch = switch_to(account.pw_uid, account.pw_gid) if account else None
 
     def setup() -> None:

@@ -35,12 +35,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import SYSTEMD
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
-SETTINGS_ROOT, STATE_ROOT = f"/etc/{ACCOUNT}", f"/var/lib/{ACCOUNT}"
+SETTINGS_ROOT = f"/etc/{ACCOUNT}"
+STATE_ROOT = f"/var/lib/{ACCOUNT}"
 PROGRAM = "job.pyz"
 SYSTEM_PYTHON = "/usr/bin/python3"
 RUNS_THE_JOB = "import ctypes, http.client, ssl, sys, tarfile; sys.exit(sys.version_info < (3, 8))"
-PUBLIC_FILE, PUBLIC_DIRECTORY = Owner("root", "root", 0o644), Owner("root", "root", 0o755)
-PRIVATE_FILE, PRIVATE_DIRECTORY = Owner("root", ACCOUNT, 0o640), Owner("root", ACCOUNT, 0o750)
+PUBLIC_FILE = Owner("root", "root", 0o644)
+PUBLIC_DIRECTORY = Owner("root", "root", 0o755)
+PRIVATE_FILE = Owner("root", ACCOUNT, 0o640)
+PRIVATE_DIRECTORY = Owner("root", ACCOUNT, 0o750)
 SHORTEST_TIME_LIMIT_S = 3600
 # systemd gives each run its own /tmp and /var/tmp, and deletes them afterwards. The job's own directories are removed
 # with it.
@@ -92,9 +95,12 @@ class Timer:
     """The snapshot job of one server on this host. In check mode, changes are only predicted."""
 
     def __init__(self, module: AnsibleModule, cluster: str, instance: str) -> None:
-        self._module, self._cluster = module, cluster
-        self._name = file_safe(cluster if instance in ("", "default") else f"{cluster}.{instance}")
-        self._settings, self.state = f"{SETTINGS_ROOT}/{self._name}", f"{STATE_ROOT}/{self._name}"
+        self._module = module
+        self._cluster = cluster
+        server_name = cluster if instance in ("", "default") else f"{cluster}.{instance}"
+        self._name = file_safe(server_name)
+        self._settings = f"{SETTINGS_ROOT}/{self._name}"
+        self.state = f"{STATE_ROOT}/{self._name}"
         self.unit = f"{ACCOUNT}-{self._name}"
         self.changes = Changes(module, module.check_mode)
 
@@ -104,22 +110,10 @@ class Timer:
 
     def install(self, settings: job.Settings, program: bytes, token: str) -> bool:
         """Install the job and enable its timer. Return whether the target or its credentials have changed."""
-        changes, schedule, installed = self.changes, settings.schedule, self._installed()
-        if schedule.metrics_dir and not os.path.isdir(schedule.metrics_dir):
-            raise RaftError(
-                f"metrics_dir: there is no directory {schedule.metrics_dir}. Install the node exporter first"
-            )
-        for place in TEMPORARY if schedule.directory else ():
-            if f"{os.path.realpath(schedule.directory)}/".startswith(f"{os.path.realpath(place)}/"):
-                raise RaftError(
-                    f"snapshots in or below {place} would be deleted with the job's own files. Set `to` to another "
-                    "directory"
-                )
-        if schedule.directory and not os.path.isdir(os.path.dirname(schedule.directory)):
-            raise RaftError(
-                f"there is no directory {os.path.dirname(schedule.directory)} for the snapshots. Create or mount it "
-                "first"
-            )
+        changes = self.changes
+        schedule = settings.schedule
+        installed = self._installed()
+        _check_directories(schedule)
         changes.account(ACCOUNT, ACCOUNT, STATE_ROOT)
         for directory, owner in (
             (SETTINGS_ROOT, PUBLIC_DIRECTORY),
@@ -141,27 +135,27 @@ class Timer:
         edited = [changes.file(path, text, PUBLIC_FILE, for_diff=str) for path, text in self._units(schedule).items()]
         if any(edited) or not self._is_enabled():
             changes.do(f"timer {self.unit}.timer", self._enable)
-        return not installed or (installed.schedule.to, installed.schedule.environment) != (
-            schedule.to,
-            schedule.environment,
-        )
+        if not installed:
+            return True
+        previous = installed.schedule
+        return previous.to != schedule.to or previous.environment != schedule.environment
 
     def run(self, snapshot: bool, replaces: str = "") -> None:
         """Run the job once and wait for it.
 
         With `snapshot`, the leader stores one even if none is due. Raise RaftError if it fails.
         """
-        service, request = f"{self.unit}.service", f"{self._settings}/{job.REQUEST}"
+        service = f"{self.unit}.service"
+        request_file = f"{self._settings}/{job.REQUEST}"
         if self._systemctl("show", "-p", "ActiveState", service).endswith("activating"):
             # Wait for the run in progress, which has not seen the request.
             self._module.run_command(["systemctl", "start", service])
-        Changes(self._module, dry=False).file(
-            request, json.dumps(dataclasses.asdict(job.Request(int(time.time()), snapshot, replaces))), PRIVATE_FILE
-        )
+        fields = dataclasses.asdict(job.Request(int(time.time()), snapshot, replaces))
+        Changes(self._module, dry=False).file(request_file, json.dumps(fields), PRIVATE_FILE)
         try:
             status = self._module.run_command(["systemctl", "start", service])[0]
         finally:
-            os.unlink(request)
+            os.unlink(request_file)
         if status:
             reason = text_of(f"{self.state}/{job.ERROR}")[:1000] or self._crash(service)
             raise RaftError(f"the snapshot job is installed, but fails: {reason}. Correct that, and run again")
@@ -172,7 +166,8 @@ class Timer:
         `urls` are other servers to ask, since this host's may have left the cluster. With `ends_schedule`, the record
         is deleted too.
         """
-        installed, warnings = self._installed(), []
+        installed = self._installed()
+        warnings = []
         paths = [f"{SYSTEMD}/{self.unit}.{kind}" for kind in ("timer", "service")]
         if os.path.exists(paths[0]):
             self.changes.do(f"stop {self.unit}", self._disable)
@@ -183,7 +178,9 @@ class Timer:
                     "the snapshot job's token could not be revoked, because no server responds. It expires within 32 "
                     "days"
                 )
-        for path in (*paths, *([self._metrics_link(installed.schedule)] if installed else [])):
+        if installed:
+            paths.append(self._metrics_link(installed.schedule))
+        for path in paths:
             self.changes.no_file(path)
         for directory in filter(os.path.isdir, (self.state, self._settings)):
             self.changes.do(f"no {directory}", lambda directory=directory: shutil.rmtree(directory))  # type: ignore[misc]
@@ -199,7 +196,10 @@ class Timer:
     def _crash(self, service: str) -> str:
         """Return the last line that the job wrote to the journal, if it ended without recording an error."""
         command = ["journalctl", "--quiet", "--output=cat", "--lines=1", "--since=-1min", f"--identifier={self.unit}"]
-        line = self._module.run_command(command)[1].strip()[:300] if self._module.get_bin_path("journalctl") else ""
+        line = ""
+        if self._module.get_bin_path("journalctl"):
+            _status, output, _error = self._module.run_command(command)
+            line = output.strip()[:300]
         return f"{line} (see journalctl -u {service})" if line else f"see journalctl -u {service}"
 
     def _python(self) -> str:
@@ -207,12 +207,13 @@ class Timer:
 
         The system's is preferred, because its path outlasts an upgrade of the distribution.
         """
-        own = os.path.realpath(sys.executable)
-        suitable = os.path.realpath(SYSTEM_PYTHON) == own or (
-            os.access(SYSTEM_PYTHON, os.X_OK)
-            and not self._module.run_command([SYSTEM_PYTHON, "-I", "-c", RUNS_THE_JOB])[0]
-        )
-        return SYSTEM_PYTHON if suitable else own
+        current_python = os.path.realpath(sys.executable)
+        if os.path.realpath(SYSTEM_PYTHON) == current_python:
+            return SYSTEM_PYTHON
+        if not os.access(SYSTEM_PYTHON, os.X_OK):
+            return current_python
+        status, _output, _error = self._module.run_command([SYSTEM_PYTHON, "-I", "-c", RUNS_THE_JOB])
+        return current_python if status else SYSTEM_PYTHON
 
     def _installed(self) -> job.Settings | None:
         try:
@@ -230,7 +231,9 @@ class Timer:
 
     def _units(self, schedule: Schedule) -> dict[str, str]:
         """Return the text of the service and of the timer by path."""
-        writable = [self.state, *([f"-{schedule.directory}"] if schedule.directory else [])]
+        writable = [self.state]
+        if schedule.directory:
+            writable.append(f"-{schedule.directory}")
         service = SERVICE.format(
             name=self._name,
             account=ACCOUNT,
@@ -250,9 +253,10 @@ class Timer:
         state = self._systemctl(
             "show", "-p", "ActiveState,UnitFileState,NeedDaemonReload", f"{self.unit}.timer", f"{self.unit}.service"
         )
-        return {"ActiveState=active", "UnitFileState=enabled"} <= set(
-            state.split()
-        ) and "NeedDaemonReload=yes" not in state
+        if "NeedDaemonReload=yes" in state:
+            return False
+        properties = state.split()
+        return "ActiveState=active" in properties and "UnitFileState=enabled" in properties
 
     def _enable(self) -> None:
         self._systemctl("daemon-reload")
@@ -289,9 +293,7 @@ def token_works(api: Api) -> bool:
 
 
 def without_environment(text: str) -> str:
-    """Return the text of a settings file for the diff: without the CA, and with only the names of rclone's
-    variables.
-    """
+    """Return a settings file's text for the diff: without the CA, and with only the names of rclone's variables."""
     try:
         settings = json.loads(text)
         settings["schedule"]["environment"] = sorted(settings["schedule"]["environment"])
@@ -312,6 +314,25 @@ def _retire(api: Api, ends_schedule: bool) -> bool:
     return True
 
 
+def _check_directories(schedule: Schedule) -> None:
+    """Raise RaftError if a directory that the schedule needs is missing, or would not keep the snapshots."""
+    if schedule.metrics_dir and not os.path.isdir(schedule.metrics_dir):
+        raise RaftError(f"metrics_dir: there is no directory {schedule.metrics_dir}. Install the node exporter first")
+    if not schedule.directory:
+        return
+    target = os.path.realpath(schedule.directory) + "/"
+    for temporary in TEMPORARY:
+        if target.startswith(os.path.realpath(temporary) + "/"):
+            raise RaftError(
+                f"snapshots in or below {temporary} would be deleted with the job's own files. "
+                "Set `to` to another directory"
+            )
+    parent = os.path.dirname(schedule.directory)
+    if not os.path.isdir(parent):
+        raise RaftError(f"there is no directory {parent} for the snapshots. Create or mount it first")
+
+
 def _quoted(path: str) -> str:
     """Return a path as one word of a systemd unit."""
-    return '"' + path.replace("\\", "\\\\").replace('"', '\\"').replace("%", "%%") + '"'
+    escaped = path.replace("\\", "\\\\").replace('"', '\\"').replace("%", "%%")
+    return f'"{escaped}"'
