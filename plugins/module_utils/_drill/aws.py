@@ -40,21 +40,21 @@ def credentials(settings: t.Mapping[str, str], environment: t.Mapping[str, str])
     """
     profiles = configparser.ConfigParser(interpolation=None)
     with contextlib.suppress(configparser.Error):
-        profiles.read_string(
-            text_of(settings.get("shared_creds_filename") or environment.get("AWS_SHARED_CREDENTIALS_FILE", ""))
-        )
+        file = settings.get("shared_creds_filename") or environment.get("AWS_SHARED_CREDENTIALS_FILE", "")
+        profiles.read_string(text_of(file))
     profile = settings.get("shared_creds_profile") or environment.get("AWS_PROFILE") or "default"
-    in_file = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
-    for found in (
+    key_names = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
+    for candidate in (
         Credentials(*(settings.get(name, "") for name in Credentials._fields)),
-        Credentials(*(environment.get(name.upper(), "") for name in in_file)),
-        Credentials(*(profiles.get(profile, name, fallback="") for name in in_file)),
+        Credentials(*(environment.get(name.upper(), "") for name in key_names)),
+        Credentials(*(profiles.get(profile, name, fallback="") for name in key_names)),
     ):
-        if found.access_key and found.secret_key:
-            return found
+        if candidate.access_key and candidate.secret_key:
+            return candidate
     roles = "iam/security-credentials/"
     with contextlib.suppress(ValueError, KeyError, IndexError):
-        role = json.loads(metadata(roles + metadata(roles, environment).split()[0], environment))
+        role_name = metadata(roles, environment).split()[0]
+        role = json.loads(metadata(roles + role_name, environment))
         return Credentials(role["AccessKeyId"], role["SecretAccessKey"], role["Token"])
     raise Refused(
         "there are no AWS credentials in the seal's settings, in the server's environment, or in a role of the instance"
@@ -67,7 +67,9 @@ def metadata(path: str, environment: t.Mapping[str, str]) -> str:
     Outside EC2, only an endpoint that the server's environment names is asked.
     """
     on_ec2 = any(text_of(file).startswith(begin) for file, begin in EC2_SIGNS.items())
-    endpoint = environment.get("AWS_EC2_METADATA_SERVICE_ENDPOINT") or (METADATA if on_ec2 else "")
+    endpoint = environment.get("AWS_EC2_METADATA_SERVICE_ENDPOINT", "")
+    if not endpoint and on_ec2:
+        endpoint = METADATA
     if not endpoint or environment.get("AWS_EC2_METADATA_DISABLED", "").lower() == "true":
         return ""
 
@@ -93,28 +95,21 @@ def signed(
     `headers` has names in lower case, and includes `host`.
     """
     moment = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now))
-    found = {
-        **headers,
-        "x-amz-date": moment,
-        **({"x-amz-security-token": keys.session_token} if keys.session_token else {}),
-    }
-    names, scope = sorted(found), (moment[:8], region, "kms", "aws4_request")
-    request = [
-        "POST",
-        path,
-        "",
-        *(f"{name}:{found[name]}" for name in names),
-        "",
-        ";".join(names),
-        hashlib.sha256(body).hexdigest(),
-    ]
-    text = "\n".join(
-        ["AWS4-HMAC-SHA256", moment, "/".join(scope), hashlib.sha256("\n".join(request).encode()).hexdigest()]
-    )
+    all_headers = {**headers, "x-amz-date": moment}
+    if keys.session_token:
+        all_headers["x-amz-security-token"] = keys.session_token
+    names = sorted(all_headers)
+    signed_names = ";".join(names)
+    header_lines = [f"{name}:{all_headers[name]}" for name in names]
+    body_hash = hashlib.sha256(body).hexdigest()
+    canonical_request = "\n".join(["POST", path, "", *header_lines, "", signed_names, body_hash])
+    request_hash = hashlib.sha256(canonical_request.encode()).hexdigest()
+
+    scope_parts = (moment[:8], region, "kms", "aws4_request")
+    scope = "/".join(scope_parts)
+    string_to_sign = f"AWS4-HMAC-SHA256\n{moment}\n{scope}\n{request_hash}"
     digest = f"AWS4{keys.secret_key}".encode()
-    for part in (*scope, text):
+    for part in (*scope_parts, string_to_sign):
         digest = hmac.digest(digest, part.encode(), "sha256")
-    fields = (
-        f"Credential={keys.access_key}/{'/'.join(scope)}, SignedHeaders={';'.join(names)}, Signature={digest.hex()}"
-    )
-    return {**found, "authorization": f"AWS4-HMAC-SHA256 {fields}"}
+    fields = f"Credential={keys.access_key}/{scope}, SignedHeaders={signed_names}, Signature={digest.hex()}"
+    return {**all_headers, "authorization": f"AWS4-HMAC-SHA256 {fields}"}

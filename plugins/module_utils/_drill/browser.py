@@ -33,9 +33,9 @@ class Browser:
         """
         self._remove("sys/audit/", lambda path: self.get(path.rstrip("/")))
 
-    def _remove(self, folder: str, listed: t.Callable[[str], t.Iterable[str]]) -> None:
+    def _remove(self, folder: str, list_names: t.Callable[[str], t.Iterable[str]]) -> None:
         with contextlib.suppress(ApiError):
-            for name in listed(folder):
+            for name in list_names(folder):
                 with contextlib.suppress(ApiError):
                     self._api.request("DELETE", folder + _kv.quoted(name))
 
@@ -51,12 +51,11 @@ class Browser:
                     yield folder + key
 
     def children(self, mount: str, versioned: bool, folder: str) -> list[str]:
-        return self.keys(f"{mount}{'metadata/' if versioned else ''}{folder}")
+        prefix = "metadata/" if versioned else ""
+        return self.keys(f"{mount}{prefix}{folder}")
 
     def versions(self, mount: str, path: str, metadata: Body) -> t.Iterator[tuple[str, t.Any]]:
-        """Yield the number and data of each version of a secret, oldest first, except the deleted and destroyed
-        ones.
-        """
+        """Yield the number and data of each version that is neither deleted nor destroyed, oldest first."""
         for number, version in sorted((metadata.get("versions") or {}).items(), key=lambda pair: int(pair[0])):
             if version.get("destroyed"):
                 continue
@@ -77,14 +76,9 @@ class Browser:
     def get(self, path: str, query: str = "") -> Body:
         target = _kv.quoted(path) + query
         try:
-            return (
-                _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]).get(
-                    "data"
-                )
-                or {}
-            )
+            response = _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
         except ApiError as exc:
             reason = "; ".join(exc.errors) or "no reason given"
-            raise type(exc)(
-                f"{path} cannot be read (status {exc.status}: {reason})", exc.status, exc.url, exc.errors
-            ) from None
+            message = f"{path} cannot be read (status {exc.status}: {reason})"
+            raise type(exc)(message, exc.status, exc.url, exc.errors) from None
+        return response.get("data") or {}

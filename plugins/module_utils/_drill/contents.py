@@ -49,25 +49,27 @@ class Contents:
 
     @property
     def counts(self) -> dict[str, int]:
-        keys = {"keys": len(self.keys)} if self.keys else {}
-        return {"secrets": self.secrets, **keys, **{kind: len(names) for kind, names in self.objects.items()}}
+        counts = {"secrets": self.secrets}
+        if self.keys:
+            counts["keys"] = len(self.keys)
+        for kind, names in self.objects.items():
+            counts[kind] = len(names)
+        return counts
 
     def missing_in(self, other: Contents) -> list[str]:
         """Return the names of the mounts, auth methods and policies that `other` lacks."""
-        return [
-            f"{word} {name}"
-            for kind, word in OBJECTS.items()
-            for name in sorted(self.objects[kind] - other.objects[kind])
-        ]
+        missing = []
+        for kind, label in OBJECTS.items():
+            for name in sorted(self.objects[kind] - other.objects[kind]):
+                missing.append(f"{label} {name}")
+        return missing
 
     def check_kept_in(self, later: Contents) -> None:
         """Raise RaftError if `later` lacks any of these contents, or has other secrets."""
-        expired = {name for name, deletion in self.expiring.items() if _kv.is_due(deletion, time.time())} - set(
-            later.hashes
-        )
-        changed = sorted(
-            name for name in {*self.hashes, *later.hashes} - expired if self.hashes.get(name) != later.hashes.get(name)
-        )
+        due = {name for name, deletion in self.expiring.items() if _kv.is_due(deletion, time.time())}
+        expired = due - set(later.hashes)
+        names = {*self.hashes, *later.hashes} - expired
+        changed = sorted(name for name in names if self.hashes.get(name) != later.hashes.get(name))
         if changed:
             raise RaftError(f"these secrets differ: {shortened(changed, MAX_NAMES)}")
         if missing := [*self.missing_in(later), *sorted(self.keys - later.keys)]:
@@ -80,22 +82,26 @@ class Reader:
     """A reader of all contents of a server, with a root token."""
 
     def __init__(self, api: Api) -> None:
-        self._api, self._browser, self._found = api, Browser(api), Contents()
+        self._api = api
+        self._browser = Browser(api)
+        self._contents = Contents()
         self._trial = KeyTrial(api)
 
     def read(self) -> Contents:
         """Return the contents. Raise RaftError if anything cannot be read, or if a key cannot be used."""
         self._browser.lift_rate_limits()
         self._namespace("")
-        return dataclasses.replace(self._found, keys=self._trial.used, proofs=self._trial.proofs)
+        return dataclasses.replace(self._contents, keys=self._trial.used, proofs=self._trial.proofs)
 
     def _namespace(self, prefix: str) -> None:
         mounts = self._browser.get(f"{prefix}sys/mounts")
-        names = (mounts, self._browser.get(f"{prefix}sys/auth"), self._browser.keys(f"{prefix}sys/policies/acl/"))
-        for kind, found in zip(OBJECTS, names):
-            self._found.objects[kind].update(prefix + name for name in found)
-        paths = [prefix + path for path in (*mounts, *(f"auth/{name}" for name in names[1]))]
-        self._found.broken.update(path for path in paths if is_broken(self._api, path))
+        auth_methods = self._browser.get(f"{prefix}sys/auth")
+        policies = self._browser.keys(f"{prefix}sys/policies/acl/")
+        for kind, names in zip(OBJECTS, (mounts, auth_methods, policies)):
+            self._contents.objects[kind].update(prefix + name for name in names)
+        paths = [prefix + path for path in mounts]
+        paths += [f"{prefix}auth/{name}" for name in auth_methods]
+        self._contents.broken.update(path for path in paths if is_broken(self._api, path))
         for path, mount in mounts.items():
             if mount["type"] in _kv.ENGINES:
                 self._engine(prefix + path, versioned=_kv.version(mount) == 2)
@@ -105,24 +111,27 @@ class Reader:
             try:
                 self._namespace(prefix + child)
             except Sealed:
-                self._found.sealed.append(prefix + child)
+                self._contents.sealed.append(prefix + child)
 
     def _engine(self, mount: str, versioned: bool) -> None:
         for path in self._browser.secrets(mount, versioned):
             if versioned:
                 self._versions(mount, path)
             else:
-                self._found.hashes[mount + path] = _hash(self._browser.get(mount + path))
-                self._found.secrets += mount + path != record.PATH
+                self._contents.hashes[mount + path] = _hash(self._browser.get(mount + path))
+                if mount + path != record.PATH:
+                    self._contents.secrets += 1
 
     def _versions(self, mount: str, path: str) -> None:
-        before, metadata = len(self._found.hashes), self._browser.get(f"{mount}metadata/{path}")
+        count_before = len(self._contents.hashes)
+        metadata = self._browser.get(f"{mount}metadata/{path}")
         for number, data in self._browser.versions(mount, path, metadata):
             name = f"{mount}{path} (version {number})"
-            self._found.hashes[name] = _hash(data)
+            self._contents.hashes[name] = _hash(data)
             if deletion := _kv.deletion_time(metadata["versions"][number]):
-                self._found.expiring[name] = deletion
-        self._found.secrets += len(self._found.hashes) > before
+                self._contents.expiring[name] = deletion
+        if len(self._contents.hashes) > count_before:
+            self._contents.secrets += 1
 
 
 def _hash(data: t.Any) -> bytes:
@@ -135,9 +144,8 @@ def is_broken(api: Api, mount: str) -> bool:
     A server keeps a mount whose type it no longer knows, and fails there.
     """
     try:
-        _kv.retry(
-            lambda: api.request("GET", f"{_kv.quoted(mount)}?help=1"), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]
-        )
+        help_path = f"{_kv.quoted(mount)}?help=1"
+        _kv.retry(lambda: api.request("GET", help_path), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
     except ApiError as exc:
         return exc.says("backend is nil") or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR
     return False

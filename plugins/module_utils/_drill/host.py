@@ -64,13 +64,14 @@ OUTPUT = threading.Lock()  # Keeps the heartbeat out of the report.
 class Drill:
     """One drill on this host. It fills in `report` as it proceeds.
 
-    For another program than the drill's own, it adds to `more`: the program's `result`, the Unix time at which the
-    snapshot was `made`, and the names of the `older` snapshots at the target.
+    For another program than the drill's own, it adds to `extra_fields`: the program's `result`, the Unix time at which
+    the snapshot was `made`, and the names of the `older` snapshots at the target.
     """
 
     def __init__(self, order: Order, program: t.BinaryIO, report: Report) -> None:
-        self._order, self._report = order, report
-        self.more: dict[str, t.Any] = {}
+        self._order = order
+        self._report = report
+        self.extra_fields: dict[str, t.Any] = {}
         self._schedule = Schedule(**order.schedule) if order.schedule else None
         self._snapshot = _anonymous_file()
         self._files = {sandbox.PROGRAM: program, sandbox.SNAPSHOT: self._snapshot}
@@ -78,47 +79,53 @@ class Drill:
 
     def run(self, source: t.BinaryIO) -> None:
         """Run the drill with the files that follow in `source`. Raise RaftError unless it passes."""
-        order, report, began = self._order, self._report, time.monotonic()
+        order = self._order
+        report = self._report
+        began = time.monotonic()
         memory.check(order.sizes.get("snapshot", 0), self._package_size)
         report.sha256 = _copy(source, self._snapshot, order.sizes.get("snapshot", 0))
         if order.package:
             self._files[order.package] = _anonymous_file()
             _copy(source, self._files[order.package], self._package_size)
         selection = self._download(self._schedule) if self._schedule else None
-        report.size, now = self._snapshot.tell(), time.time()
-        described, contents = self._verify()
+        report.size = self._snapshot.tell()
+        now = time.time()
+        metadata, contents = self._verify()
         name = SnapshotName.parse(report.file)
-        if made := name.time if name else described.made:
+        made = name.time if name else metadata.made
+        if made:
             report.age_seconds = max(0, int(now - made))
-            self.more["made"] = int(made)
-        begun, needs_service = None, contents.seal_type not in ("shamir", "static")
+            self.extra_fields["made"] = int(made)
+        begun = None
+        needs_service = contents.seal_type not in ("shamir", "static")
         try:
-            memory.check(described.size, self._package_size, taken=report.size + self._package_size)
-            begun = self._restore(
-                contents, self._key_service(contents.seal_type) if needs_service else None, time.monotonic() - began
-            )
+            memory.check(metadata.size, self._package_size, taken=report.size + self._package_size)
+            service = self._key_service(contents.seal_type) if needs_service else None
+            begun = self._restore(contents, service, time.monotonic() - began)
             report.verdict = PASSED
         except Refused as exc:
             if not needs_service:
                 raise
             report.verdict = ARCHIVE_ONLY
-            report.reason = order.hidden(
-                "it is complete and undamaged, but it was not "
-                f"restored{' and the upgrade was not rehearsed' if order.package else ''}, because {exc}"
-            )
+            omitted = "it was not restored"
+            if order.package:
+                omitted += " and the upgrade was not rehearsed"
+            report.reason = order.hidden(f"it is complete and undamaged, but {omitted}, because {exc}")
         if selection and self._schedule and order.inside == DRILL:
             selection.check_not_rebuilt(report.counts.get("secrets"))
             selection.check_schedule(self._schedule.every, begun, now)
 
     def _download(self, schedule: Schedule) -> Selection:
-        order, report = self._order, self._report
+        order = self._order
+        report = self._report
         target = Target(schedule)
         report.source = target.place
         selection = Selection.of(
             target.files(), target.place, order.cluster, order.snapshot, order.running, time.time(), order.before
         )
-        report.file, report.warnings = selection.name.file, selection.warnings
-        self.more["older"] = selection.older
+        report.file = selection.name.file
+        report.warnings = selection.warnings
+        self.extra_fields["older"] = selection.older
         memory.check(selection.size, self._package_size, taken=self._package_size)
         report.sha256 = target.download(report.file, self._snapshot.write)
         return selection
@@ -126,24 +133,26 @@ class Drill:
     def _verify(self) -> tuple[archive.Archive, SnapshotContents]:
         """Return the snapshot's metadata. Raise ArchiveError if it is damaged, or the host's server cannot read it."""
         self._snapshot.flush()
-        path, contents = f"/proc/self/fd/{self._snapshot.fileno()}", SnapshotContents(self._report.file)
+        path = f"/proc/self/fd/{self._snapshot.fileno()}"
+        contents = SnapshotContents(self._report.file)
         try:
-            described = archive.check(path, contents.feed)
+            metadata = archive.check(path, contents.feed)
             contents.finish()
             compatibility.check_product(contents, "this host's server", KINDS[self._order.product])
         except RaftError as exc:
             raise ArchiveError(str(exc).replace(path, self._report.file)) from None
-        return described, contents
+        return metadata, contents
 
     def _key_service(self, kind: str) -> KeyService:
         """Return the key service of the host's server. Raise Refused unless it works."""
-        order, environment = self._order, {}
+        order = self._order
+        environment = {}
         if order.unit:
             command = ["systemctl", "show", "-p", UNIT_PROPERTIES, order.unit]
-            shown = subprocess.run(
+            unit_properties = subprocess.run(
                 command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False
             ).stdout
-            environment = dict(Settings.of_unit(shown).environment)
+            environment = dict(Settings.of_unit(unit_properties).environment)
         elif order.files:
             environment = read_environment([f"{os.path.dirname(order.files[0])}/environment"])
         service = key_service(kind, Settings.of_files(order.program, order.files, environment), order.seal)
@@ -152,7 +161,8 @@ class Drill:
 
     def _restore(self, contents: SnapshotContents, service: KeyService | None, elapsed: float) -> int:
         """Restore the snapshot in the sandbox, and return the time `begun` of the job's record in it, or 0."""
-        order, report = self._order, self._report
+        order = self._order
+        report = self._report
         if order.key_error or not order.shares:
             raise Refused(
                 order.key_error or "the controller has no readable unseal or recovery keys. Set holdfast_shares_file"
@@ -163,38 +173,44 @@ class Drill:
             self._files[sandbox.SERVER] = os.fdopen(os.open(order.program, os.O_RDONLY), "rb")
             places = [place for place in order.places if place != order.program]
             order = dataclasses.replace(order, program=f"{sandbox.HOME}/{sandbox.SERVER}", places=places)
-        way_out = relay.Relay(service) if service else None
-        seal, channel = service.seal(relay.URL) if service else {}, way_out.channel if way_out else 0
-        found = sandbox.run(
-            dataclasses.replace(order, schedule=None, seal_keys=keys, seal=seal, relay=channel), self._files
-        )
-        if "error" in found and way_out and way_out.failure:
-            raise Refused(way_out.failure)
-        if "restore_seconds" in found:
-            report.recovery_seconds, report.version = round(elapsed + found["restore_seconds"], 1), found["version"]
-        report.counts, report.upgrade = found.get("counts", {}), found.get("upgrade", {})
-        report.warnings += [
-            f"the namespace {name} has a seal of its own, and was not read" for name in found.get("sealed", ())
-        ]
-        self.more["result"] = found.get("result")
-        if "error" in found:
-            raise (Refused if found["refused"] else RaftError)(found["error"])
-        return int(found.get("begun", 0))
+        order = dataclasses.replace(order, schedule=None, seal_keys=keys, seal={}, relay=0)
+        seal_relay = None
+        if service:
+            seal_relay = relay.Relay(service)
+            order = dataclasses.replace(order, seal=service.seal(relay.URL), relay=seal_relay.channel)
+        findings = sandbox.run(order, self._files)
+        if "error" in findings and seal_relay and seal_relay.failure:
+            raise Refused(seal_relay.failure)
+        if "restore_seconds" in findings:
+            report.recovery_seconds = round(elapsed + findings["restore_seconds"], 1)
+            report.version = findings["version"]
+        report.counts = findings.get("counts", {})
+        report.upgrade = findings.get("upgrade", {})
+        for namespace in findings.get("sealed", ()):
+            report.warnings.append(f"the namespace {namespace} has a seal of its own, and was not read")
+        self.extra_fields["result"] = findings.get("result")
+        if "error" in findings:
+            error_class = Refused if findings["refused"] else RaftError
+            raise error_class(findings["error"])
+        return int(findings.get("begun", 0))
 
 
-def seal_keys_for(key_id: str, given: t.Mapping[str, str]) -> dict[str, str]:
+def seal_keys_for(key_id: str, seal_keys: t.Mapping[str, str]) -> dict[str, str]:
     """Return the static seal keys by their IDs, beginning with the one for a snapshot that names `key_id`.
 
     If no key has that ID, the current key is tried under it. A key that is given as `file://PATH` is read on this host.
     """
-    if not given:
+    if not seal_keys:
         raise Refused(
             "the snapshot needs a static seal key, and the controller has none. Copy it to seal.key in "
             "holdfast_secrets_dir"
         )
-    keys = dict(given)
-    first = keys.pop(key_id if key_id in keys else next(iter(keys)))
-    return {name: _key(value) for name, value in {key_id: first, **keys}.items()}
+    other_keys = dict(seal_keys)
+    current_id = next(iter(seal_keys))
+    first_id = key_id if key_id in seal_keys else current_id
+    first_key = other_keys.pop(first_id)
+    ordered_keys = {key_id: first_key, **other_keys}
+    return {name: _key(value) for name, value in ordered_keys.items()}
 
 
 def _key(value: str) -> str:
@@ -213,14 +229,15 @@ def _anonymous_file() -> t.BinaryIO:
 
 def _copy(source: t.BinaryIO, target: t.BinaryIO, size: int) -> str:
     """Copy `size` bytes, and return their hash, or an empty string if there are none."""
-    digest, left = hashlib.sha256(), size
-    while left:
-        piece = source.read(min(left, CHUNK))
+    digest = hashlib.sha256()
+    remaining = size
+    while remaining:
+        piece = source.read(min(remaining, CHUNK))
         if not piece:
             raise RaftError("the connection to the controller ended early")
         target.write(piece)
         digest.update(piece)
-        left -= len(piece)
+        remaining -= len(piece)
     return digest.hexdigest() if size else ""
 
 
@@ -241,25 +258,28 @@ def main(program: t.BinaryIO) -> None:
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     with contextlib.suppress(OSError):  # If memory runs out, the kernel must end the drill and not the real server.
         pathlib.Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")
-    source, began = sys.stdin.buffer, time.monotonic()
+    source = sys.stdin.buffer
+    began = time.monotonic()
     order = Order.read(source)
     report = Report(product=order.product, file="" if order.schedule else order.snapshot)
-    more: dict[str, t.Any] = {}
+    extra_fields: dict[str, t.Any] = {}
     try:
         drill = Drill(order, program, report)
-        more = drill.more
+        extra_fields = drill.extra_fields
         drill.run(source)
     except RaftError as exc:
-        more["damaged"] = isinstance(exc, ArchiveError)
-        report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, order.hidden(str(exc))
+        extra_fields["damaged"] = isinstance(exc, ArchiveError)
+        report.verdict = REFUSED if isinstance(exc, Refused) else FAILED
+        report.reason = order.hidden(str(exc))
     except OSError as exc:
-        report.verdict, report.reason = (
-            REFUSED,
-            order.hidden(f"this host cannot run it: {exc}. Correct that, or set holdfast_drill_host"),
-        )
+        report.verdict = REFUSED
+        report.reason = order.hidden(f"this host cannot run it: {exc}. Correct that, or set holdfast_drill_host")
     report.total_seconds = round(time.monotonic() - began, 1)
     while source.read(CHUNK):
         pass  # Ansible would report a lost connection if it could not send everything.
+    output = dataclasses.asdict(report)
+    if order.inside != DRILL:
+        output.update(extra_fields)
     with OUTPUT:
-        sys.stdout.write(f"\n{json.dumps({**dataclasses.asdict(report), **({} if order.inside == DRILL else more)})}\n")
+        sys.stdout.write(f"\n{json.dumps(output)}\n")
         sys.stdout.flush()

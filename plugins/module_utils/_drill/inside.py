@@ -39,12 +39,13 @@ GRACE_S = 10  # The program outside normally enforces the time limit, and report
 
 
 @contextlib.contextmanager
-def restored(order: Order, found: dict[str, t.Any]) -> t.Iterator[Server]:
-    """Provide a server that has the snapshot's data, and add its version and the time of the restore to `found`."""
-    began, server = time.monotonic(), Server(order, SNAPSHOT)
+def restored(order: Order, findings: dict[str, t.Any]) -> t.Iterator[Server]:
+    """Provide a server that has the snapshot's data, and add its version and the time of the restore to `findings`."""
+    began = time.monotonic()
+    server = Server(order, SNAPSHOT)
     try:
         server.restore()
-        found.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
+        findings.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
         yield server
     except RaftError:
         if AUDIT_FAILURE.search(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")):
@@ -55,16 +56,16 @@ def restored(order: Order, found: dict[str, t.Any]) -> t.Iterator[Server]:
         raise
 
 
-def drill(order: Order, found: dict[str, t.Any]) -> None:
-    """Run the drill, and add each result to `found` as soon as it is known. Raise RaftError if it fails."""
-    with restored(order, found) as server:
+def drill(order: Order, findings: dict[str, t.Any]) -> None:
+    """Run the drill, and add each result to `findings` as soon as it is known. Raise RaftError if it fails."""
+    with restored(order, findings) as server:
         contents = Reader(server.api).read()
-    found.update(counts=contents.counts, sealed=contents.sealed)
+    findings.update(counts=contents.counts, sealed=contents.sealed)
     with contextlib.suppress(NotFound):
-        found["begun"] = record.Record.parse(server.api.request("GET", record.PATH).get("data") or {}).begun
+        findings["begun"] = record.Record.parse(server.api.request("GET", record.PATH).get("data") or {}).begun
     if order.package:
         try:
-            found["upgrade"] = _rehearse(order, server, contents)
+            findings["upgrade"] = _rehearse(order, server, contents)
         except Refused as exc:
             raise Refused(
                 f"the snapshot is good, but the upgrade to {order.package} could not be rehearsed: {exc}"
@@ -95,9 +96,9 @@ def _install(order: Order) -> str:
         with tarfile.open(order.package) as tar:
             pathlib.Path("install.py").write_bytes(t.cast(t.BinaryIO, tar.extractfile("install.py")).read())
         command = [order.python, "-I", "install.py", home, "new", "--archive", order.package]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-        if done.returncode:
-            raise limits.judged(" ".join(done.stderr.split())[-300:])
+        process = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        if process.returncode:
+            raise limits.error_for(" ".join(process.stderr.split())[-300:])
         program = f"{home}/current/bin/{HOLDFAST.program}"
     else:
         release.read(order.package, home)
@@ -129,9 +130,9 @@ def main(work: t.Callable[[Order, dict[str, t.Any]], None] = drill) -> None:
         os.chmod(SERVER, 0o700)
     if order.relay:
         relay.listen(order.relay)
-    found: dict[str, t.Any] = {}
+    findings: dict[str, t.Any] = {}
     try:
-        work(order, found)
+        work(order, findings)
     except RaftError as exc:
-        found.update(error=str(exc), refused=isinstance(exc, Refused))
-    json.dump(found, sys.stdout)
+        findings.update(error=str(exc), refused=isinstance(exc, Refused))
+    json.dump(findings, sys.stdout)

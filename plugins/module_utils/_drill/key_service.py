@@ -31,14 +31,14 @@ UNIX = "unix://"
 TRANSIT_OVERRIDES = {name: f"TRANSIT_SEAL_{name.upper()}" for name in ("token", "mount_path", "key_name")}
 TRANSIT_OVERRIDES.update(address="TRANSIT_SEAL_ADDR", namespace="NAMESPACE")
 TRANSIT_DEFAULTS = {
-    **{
-        "address": "ADDR",
-        "token": "TOKEN",
-        "tls_ca_cert": "CACERT",
-        "tls_ca_path": "CAPATH",
-        "tls_skip_verify": "SKIP_VERIFY",
-    },
-    **{"tls_client_cert": "CLIENT_CERT", "tls_client_key": "CLIENT_KEY", "tls_server_name": "TLS_SERVER_NAME"},
+    "address": "ADDR",
+    "token": "TOKEN",
+    "tls_ca_cert": "CACERT",
+    "tls_ca_path": "CAPATH",
+    "tls_skip_verify": "SKIP_VERIFY",
+    "tls_client_cert": "CLIENT_CERT",
+    "tls_client_key": "CLIENT_KEY",
+    "tls_server_name": "TLS_SERVER_NAME",
 }
 KMS_ACTIONS = ("TrentService.Encrypt", "TrentService.Decrypt", "TrentService.DescribeKey")
 KMS_TYPE = "application/x-amz-json-1.1"
@@ -67,23 +67,23 @@ class KeyService(t.Protocol):
         """
 
 
-def key_service(kind: str, settings: Settings, given: t.Mapping[str, t.Any]) -> KeyService:
-    """Return the service of the seal `kind`, as the host's `settings` or else the inventory's seals `given` describe
-    it.
-    """
+def key_service(kind: str, settings: Settings, inventory_seals: t.Mapping[str, t.Any]) -> KeyService:
+    """Return the service of the seal `kind`, as the host's `settings` or else `inventory_seals` describe it."""
     if kind not in ("transit", "awskms"):
         raise Refused(
             f"the sandbox can reach only the key services of the seals transit and awskms, and not that of {kind}"
         )
     blocks = [block.values for block in settings.blocks("seal") if block.kind == kind]
-    if not blocks and kind not in given and settings.variable("SEAL_TYPE") != kind:
+    if not blocks and kind not in inventory_seals and settings.variable("SEAL_TYPE") != kind:
         raise Refused(f"neither the configuration of this host's server nor holdfast_seal has the seal {kind}")
-    values = (
-        blocks[-1]
-        if blocks
-        else {name: str(value) for name, value in (given.get(kind) or {}).items() if value is not None}
-    )
-    return (Transit if kind == "transit" else AwsKms)(values, settings)
+    if blocks:
+        values = blocks[-1]
+    else:
+        seal = inventory_seals.get(kind) or {}
+        values = {name: str(value) for name, value in seal.items() if value is not None}
+    if kind == "transit":
+        return Transit(values, settings)
+    return AwsKms(values, settings)
 
 
 class Transit:
@@ -92,9 +92,11 @@ class Transit:
     def __init__(self, values: t.Mapping[str, str], settings: Settings) -> None:
         defaults = {name: settings.variable(variable) for name, variable in TRANSIT_DEFAULTS.items()}
         overrides = {name: settings.variable(variable) for name, variable in TRANSIT_OVERRIDES.items()}
-        self._values = {
-            name: value for layer in (defaults, values, overrides) for name, value in layer.items() if value
-        }
+        self._values: dict[str, str] = {}
+        for layer in (defaults, values, overrides):
+            for name, value in layer.items():
+                if value:
+                    self._values[name] = value
         self._environment = settings.environment
         if missing := [name for name in ("address", "mount_path", "key_name") if name not in self._values]:
             raise Refused(f"the seal transit has no {', '.join(missing)} on this host")
@@ -123,7 +125,8 @@ class Transit:
             "X-Vault-Namespace": values.get("namespace", ""),
         }
         path = quote(f"/v1/{values['mount_path'].strip('/')}/{verb}/{values['key_name']}")
-        return _post(values["address"], path, {name: value for name, value in headers.items() if value}, body, values)
+        headers = {name: value for name, value in headers.items() if value}
+        return _post(values["address"], path, headers, body, values)
 
 
 class AwsKms:
@@ -144,9 +147,8 @@ class AwsKms:
         endpoint = environment.get("AWS_KMS_ENDPOINT") or values.get("endpoint") or f"kms.{self._region}.{domain}"
         self._endpoint = endpoint if "://" in endpoint else f"https://{endpoint}"
         self._tls = {"tls_ca_cert": environment.get("AWS_CA_BUNDLE", "")}
-        self._credentials = aws.credentials(
-            {name: _secret(value, environment) for name, value in values.items()}, environment
-        )
+        resolved_values = {name: _secret(value, environment) for name, value in values.items()}
+        self._credentials = aws.credentials(resolved_values, environment)
 
     def seal(self, relay: str) -> dict[str, dict[str, str]]:
         return {
@@ -176,7 +178,11 @@ class AwsKms:
 def _secret(text: str, environment: t.Mapping[str, str]) -> str:
     """Return a setting's value, which may be given as `env://NAME` or `file://PATH`."""
     scheme, _separator, name = text.partition("://")
-    return (environment.get(name, "") if scheme == "env" else text_of(name) if scheme == "file" else text).strip()
+    if scheme == "env":
+        return environment.get(name, "").strip()
+    if scheme == "file":
+        return text_of(name).strip()
+    return text.strip()
 
 
 def _require(response: Response, address: str) -> Response:
@@ -185,19 +191,23 @@ def _require(response: Response, address: str) -> Response:
         return response
     reason = ""
     with contextlib.suppress(ValueError, AttributeError, TypeError):
-        found = json.loads(response.body)
-        reason = " ".join(" ".join(found.get("errors") or [found.get("__type", "")]).split())[:200]
-    raise Refused(f"the key service at {address} answered {response.status}{f' ({reason})' if reason else ''}")
+        body = json.loads(response.body)
+        errors = body.get("errors") or [body.get("__type", "")]
+        words = " ".join(errors).split()
+        reason = " ".join(words)[:200]
+    detail = f" ({reason})" if reason else ""
+    raise Refused(f"the key service at {address} answered {response.status}{detail}")
 
 
 def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tls: t.Mapping[str, str]) -> Response:
     """Send one request. `tls` has the settings whose names begin with `tls_`."""
     try:
         parts = urlsplit("http://localhost" if address.startswith(UNIX) else address)
-        host, secure = parts.hostname or "", parts.scheme == "https"
-        with contextlib.closing(
-            http.client.HTTPConnection(host, parts.port or (443 if secure else 80), timeout=TIMEOUT_S)
-        ) as connection:
+        host = parts.hostname or ""
+        secure = parts.scheme == "https"
+        default_port = 443 if secure else 80
+        port = parts.port or default_port
+        with contextlib.closing(http.client.HTTPConnection(host, port, timeout=TIMEOUT_S)) as connection:
             if address.startswith(UNIX):
                 connection.sock = socket.socket(socket.AF_UNIX)
                 connection.sock.settimeout(TIMEOUT_S)
@@ -205,9 +215,8 @@ def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tl
             elif secure:
                 context = _context(tls)
                 connection.connect()
-                connection.sock = context.wrap_socket(
-                    connection.sock, server_hostname=tls.get("tls_server_name") or host
-                )
+                server_name = tls.get("tls_server_name") or host
+                connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name)
             connection.request("POST", parts.path.rstrip("/") + path, body, {"host": parts.netloc, **headers})
             response = connection.getresponse()
             return Response(response.status, response.read())
@@ -223,13 +232,11 @@ def _context(tls: t.Mapping[str, str]) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
     folder = tls.get("tls_ca_path")
-    files = (
-        [tls["tls_ca_cert"]]
-        if tls.get("tls_ca_cert")
-        else [entry.path for entry in os.scandir(folder)]
-        if folder
-        else []
-    )
+    files = []
+    if tls.get("tls_ca_cert"):
+        files = [tls["tls_ca_cert"]]
+    elif folder:
+        files = [entry.path for entry in os.scandir(folder)]
     for file in files:
         context.load_verify_locations(file)
     if not files:
@@ -237,5 +244,6 @@ def _context(tls: t.Mapping[str, str]) -> ssl.SSLContext:
     if tls.get("tls_client_cert"):
         context.load_cert_chain(tls["tls_client_cert"], tls.get("tls_client_key"))
     if tls.get("tls_skip_verify", "").lower() in ("true", "t", "1"):
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
     return context

@@ -34,8 +34,8 @@ class Proof(t.NamedTuple):
     def check(self, api: Api) -> None:
         """Send the request. Raise RaftError unless the server confirms the sample."""
         with _using(self.name):
-            found = _post(api, self.path, self.body)
-        if not (found.get("valid") or found.get("plaintext") == SAMPLE):
+            response = _post(api, self.path, self.body)
+        if not (response.get("valid") or response.get("plaintext") == SAMPLE):
             raise RaftError(f"{self.name} does not accept its own output")
 
 
@@ -46,7 +46,8 @@ class KeyTrial:
     """
 
     def __init__(self, api: Api) -> None:
-        self._api, self._browser = api, Browser(api)
+        self._api = api
+        self._browser = Browser(api)
         self.used: set[str] = set()
         self.proofs: list[Proof] = []
 
@@ -81,37 +82,32 @@ class KeyTrial:
         if not issuer.get("key_id"):
             return
         with _using(name):
-            csr = _post(
-                self._api,
-                f"{mount}intermediate/generate/existing",
-                {"key_ref": issuer["key_id"], "common_name": "drill"},
-            )["csr"]
+            request = {"key_ref": issuer["key_id"], "common_name": "drill"}
+            csr = _post(self._api, f"{mount}intermediate/generate/existing", request)["csr"]
             if _public_key(_der(csr)) not in _der(issuer["certificate"]):
                 raise RaftError(f"{name} does not belong to its certificate")
         self.used.add(name)
 
     def _ssh(self, mount: str, issuer: str) -> None:
         """Sign a certificate through a temporary role. `issuer` is empty if the mount can have only one CA."""
-        path, role = mount + (f"issuer/{issuer}" if issuer else "config/ca"), f"drill-{uuid.uuid4().hex}"
+        path = f"{mount}issuer/{issuer}" if issuer else f"{mount}config/ca"
+        role = f"drill-{uuid.uuid4().hex}"
         try:
             public = self._browser.get(path)["public_key"]
         except ApiError as exc:
             if not issuer and (exc.says("configured") or exc.says("no default issuer")):
                 return
             raise
-        settings = {
-            "key_type": "ca",
-            "allow_user_certificates": True,
-            "allowed_users": "*",
-            **({"issuer_ref": issuer} if issuer else {}),
-        }
+        settings = {"key_type": "ca", "allow_user_certificates": True, "allowed_users": "*"}
+        if issuer:
+            settings["issuer_ref"] = issuer
         with _using(f"the key of {path}"):
             _post(self._api, f"{mount}roles/{role}", settings)
-            signed = _post(self._api, f"{mount}sign/{role}", {"public_key": SSH_KEY, "valid_principals": "drill"})[
-                "signed_key"
-            ]
+            request = {"public_key": SSH_KEY, "valid_principals": "drill"}
+            signed = _post(self._api, f"{mount}sign/{role}", request)["signed_key"]
             self._api.request("DELETE", _kv.quoted(f"{mount}roles/{role}"))
-            key, certificate = (base64.b64decode(text.split()[1]) for text in (public, signed))
+            key = base64.b64decode(public.split()[1])
+            certificate = base64.b64decode(signed.split()[1])
         if key not in certificate:
             raise RaftError(f"the key of {path} does not belong to its public key")
         # An upgrade can change the path.
@@ -121,39 +117,45 @@ class KeyTrial:
     def _transit(self, mount: str, key: str) -> None:
         """Use each version that may still decrypt or verify."""
         path = f"{mount}keys/{key}"
-        about = self._browser.get(path)
-        if about.get("soft_deleted") or about["type"] == "managed_key" or about["type"].endswith("cmac"):
+        key_info = self._browser.get(path)
+        if key_info.get("soft_deleted") or key_info["type"] == "managed_key" or key_info["type"].endswith("cmac"):
             return
-        if about.get("min_encryption_version"):
+        if key_info.get("min_encryption_version"):
             with _using(f"the key {path}"):
-                _post(self._api, f"{path}/config", {"min_encryption_version": about["min_decryption_version"]})
-        for version in range(max(1, about["min_decryption_version"]), about["latest_version"] + 1):
+                _post(self._api, f"{path}/config", {"min_encryption_version": key_info["min_decryption_version"]})
+        for version in range(max(1, key_info["min_decryption_version"]), key_info["latest_version"] + 1):
             name = f"version {version} of the key {path}"
             try:
                 with _using(name):
-                    action, body = self._produce(mount, key, about, version)
+                    action, body = self._produce(mount, key, key_info, version)
                 proof = Proof(name, f"{mount}{action}/{key}", body)
                 proof.check(self._api)
             except RaftError as exc:
-                if about.get("imported_key") and PUBLIC_ONLY in str(exc):
+                if key_info.get("imported_key") and PUBLIC_ONLY in str(exc):
                     continue
                 raise
             self.proofs.append(proof)
             self.used.add(f"the key {path}")
 
-    def _produce(self, mount: str, key: str, about: Body, version: int) -> tuple[str, Body]:
+    def _produce(self, mount: str, key: str, key_info: Body, version: int) -> tuple[str, Body]:
         """Encrypt or sign the sample. Return the action and the body that check the result."""
-        shared = {"context": SAMPLE} if about.get("derived") else {}
-        if about.get("convergent_encryption_version") == 1:
-            shared["nonce"] = SAMPLE
+        common_fields = {"context": SAMPLE} if key_info.get("derived") else {}
+        if key_info.get("convergent_encryption_version") == 1:
+            common_fields["nonce"] = SAMPLE
         # An imported RSA key may be only public. Vault then refuses to sign, but drops the connection if it has to
         # decrypt.
-        if about.get("supports_encryption") and not (about.get("imported_key") and about.get("supports_signing")):
-            found = _post(self._api, f"{mount}encrypt/{key}", {**shared, "plaintext": SAMPLE, "key_version": version})
-            return "decrypt", {**shared, "ciphertext": found["ciphertext"]}
-        action, field = ("sign", "signature") if about.get("supports_signing") else ("hmac", "hmac")
-        found = _post(self._api, f"{mount}{action}/{key}", {**shared, "input": SAMPLE, "key_version": version})
-        return "verify", {**shared, "input": SAMPLE, field: found[field]}
+        may_be_public_only = key_info.get("imported_key") and key_info.get("supports_signing")
+        if key_info.get("supports_encryption") and not may_be_public_only:
+            request = {**common_fields, "plaintext": SAMPLE, "key_version": version}
+            response = _post(self._api, f"{mount}encrypt/{key}", request)
+            return "decrypt", {**common_fields, "ciphertext": response["ciphertext"]}
+        action = field = "hmac"
+        if key_info.get("supports_signing"):
+            action = "sign"
+            field = "signature"
+        request = {**common_fields, "input": SAMPLE, "key_version": version}
+        response = _post(self._api, f"{mount}{action}/{key}", request)
+        return "verify", {**common_fields, "input": SAMPLE, field: response[field]}
 
 
 @contextlib.contextmanager
@@ -170,12 +172,9 @@ def _using(name: str) -> t.Iterator[None]:
 
 
 def _post(api: Api, path: str, body: Body) -> Body:
-    return (
-        _kv.retry(
-            lambda: api.request("POST", _kv.quoted(path), body), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS]
-        ).get("data")
-        or {}
-    )
+    target = _kv.quoted(path)
+    response = _kv.retry(lambda: api.request("POST", target, body), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
+    return response.get("data") or {}
 
 
 def _der(pem: str) -> bytes:
@@ -183,8 +182,9 @@ def _der(pem: str) -> bytes:
 
 
 def _public_key(csr: bytes) -> bytes:
-    """Return the public key in a CSR (RFC 2986): the request's first part has it third, after the name of its
-    algorithm.
+    """Return the public key in a CSR (RFC 2986).
+
+    The request's first part has it third, after the name of its algorithm.
     """
     for index in (0, 0, 2, 1):
         csr = list(_elements(csr))[index]
@@ -194,7 +194,8 @@ def _public_key(csr: bytes) -> bytes:
 def _elements(der: bytes) -> t.Iterator[bytes]:
     """Yield the content of each DER element in a row of them."""
     while der:
-        start, size = 2, der[1]
+        start = 2
+        size = der[1]
         if size & 0x80:
             start += size & 0x7F
             size = int.from_bytes(der[2:start], "big")

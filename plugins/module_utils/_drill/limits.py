@@ -12,21 +12,19 @@ import signal
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 
 # A shell and bubblewrap report a signal as 128 plus its number. 126 and 127 mean that a program cannot be run.
-STATUSES = {
-    126,
-    127,
-    *(status for number in (signal.SIGKILL, signal.SIGSYS, signal.SIGXCPU) for status in (-number, 128 + number)),
-}
+SIGNALS = (signal.SIGKILL, signal.SIGSYS, signal.SIGXCPU)
+STATUSES = {126, 127}
+STATUSES.update(-number for number in SIGNALS)
+STATUSES.update(128 + number for number in SIGNALS)
 MESSAGES = re.compile(
-    "no space left on device|cannot allocate memory|out of memory|MemoryError|too many open files|file too "
-    "large|PermissionError"
-    "|operation not permitted|read-only file system|can't start new thread|failed to create new OS "
-    "thread|pthread_create failed",
+    "no space left on device|cannot allocate memory|out of memory|MemoryError|too many open files|file too large"
+    "|PermissionError|operation not permitted|read-only file system"
+    "|can't start new thread|failed to create new OS thread|pthread_create failed",
     re.IGNORECASE,
 )
 
 
-def judged(message: str, status: int | None = None) -> RaftError:
+def error_for(message: str, status: int | None = None) -> RaftError:
     """Return the error for a program's failure: Refused if its message or exit status shows a limit of the host."""
     if status in STATUSES or MESSAGES.search(message):
         return Refused(
@@ -38,4 +36,4 @@ def judged(message: str, status: int | None = None) -> RaftError:
 def early_end(program: str, status: int, errors: str) -> RaftError:
     """Return the error for a program that ended without a result."""
     reason = "".join(errors.strip().splitlines()[-1:]) or "it was killed, possibly for lack of memory"
-    return judged(f"{program} ended early: {reason}", status)
+    return error_for(f"{program} ended early: {reason}", status)

@@ -27,15 +27,20 @@ GROUP_FILES = {
 
 
 def needed(state: int, package: int) -> int:
-    """Return the bytes that a drill needs, given the sizes of the snapshot's state and of the new version's file, if
-    there is one.
+    """Return the bytes that a drill needs.
+
+    The arguments are the sizes of the snapshot's state and of the new version's file, if there is one.
     """
-    return BASE + STATE_FACTOR * state + (package + UNPACKED if package else 0)
+    total = BASE + STATE_FACTOR * state
+    if package:
+        total += package + UNPACKED
+    return total
 
 
 def available(root: pathlib.Path = pathlib.Path("/")) -> int:
-    """Return the bytes that this process can still use without swap, within the limits of its control group and of
-    those above it.
+    """Return the bytes that this process can still use without swap.
+
+    The limits of its control group and of those above it apply.
     """
     free = _numbers(root / "proc/meminfo")["MemAvailable"] * 1024
     return max(0, min([free, *_free_in_groups(root)]))
@@ -43,7 +48,8 @@ def available(root: pathlib.Path = pathlib.Path("/")) -> int:
 
 def check(state: int, package: int, taken: int = 0) -> None:
     """Raise Refused unless there is enough memory for the drill, which already has `taken` bytes."""
-    wanted, free = needed(state, package), available() + taken
+    wanted = needed(state, package)
+    free = available() + taken
     if wanted > free:
         raise Refused(
             f"the drill needs about {wanted // MIB} MiB of memory, and only {free // MIB} MiB are available on this "
@@ -57,8 +63,9 @@ def _free_in_groups(root: pathlib.Path) -> t.Iterator[int]:
         if controller not in GROUP_FILES:
             continue
         limits, usage = GROUP_FILES[controller]
-        own = pathlib.PurePosixPath(group.lstrip("/"))
-        for directory in (root / "sys/fs/cgroup" / controller / part for part in (own, *own.parents)):
+        own_group = pathlib.PurePosixPath(group.lstrip("/"))
+        for group_path in (own_group, *own_group.parents):
+            directory = root / "sys/fs/cgroup" / controller / group_path
             counts = _numbers(directory / "memory.stat")
             cache = sum(counts.get(f"total_{name}", counts.get(name, 0)) for name in ("active_file", "inactive_file"))
             for limit in limits:

@@ -2,8 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The description of one drill, which the controller sends to the host, and the host to the sandbox, on standard
-input.
+"""The description of one drill.
+
+The controller sends it to the host, and the host to the sandbox, on standard input.
 """
 
 from __future__ import annotations

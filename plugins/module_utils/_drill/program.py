@@ -40,8 +40,9 @@ def executable(server: Installation) -> str:
     for path in (*words, server.program):
         if os.path.isabs(path) and os.path.basename(path) in PROGRAMS and os.access(path, os.X_OK):
             return os.path.realpath(path)
+    location = f" at {server.program}" if server.program else ""
     raise Refused(
-        f"this host has no program of holdfast, OpenBao or Vault{f' at {server.program}' if server.program else ''}. "
+        f"this host has no program of holdfast, OpenBao or Vault{location}. "
         "Run the playbook build, correct holdfast_service, or name another host in holdfast_drill_host"
     )
 
@@ -51,26 +52,30 @@ def product(module: AnsibleModule, program: str) -> tuple[Product, str]:
     # Some releases of Vault create directories in HOME and TMPDIR, and start a D-Bus daemon with every command.
     quiet = {"HOME": os.devnull, "TMPDIR": os.devnull, "DBUS_SESSION_BUS_ADDRESS": os.devnull}
     _status, output, error = module.run_command([program, "version"], environ_update=quiet)
-    found = re.search(r"(?m)^(\w+) v(\d\S+)", output)
-    if not found or found[1] not in KINDS:
-        raise Refused(
-            f"{program} does not tell its version: {' '.join((error or output).split())[-200:]}. Repair the "
-            "installation"
-        )
-    return KINDS[found[1]], found[2]
+    match = re.search(r"(?m)^(\w+) v(\d\S+)", output)
+    if not match or match[1] not in KINDS:
+        reason = " ".join((error or output).split())[-200:]
+        raise Refused(f"{program} does not tell its version: {reason}. Repair the installation")
+    return KINDS[match[1]], match[2]
 
 
 def places(module: AnsibleModule, program: str, *pythons: str) -> list[str]:
-    """Return the files and directories that `program` and the interpreters `pythons` need, besides the system's
-    libraries.
-    """
+    """Return the paths that `program` and the interpreters `pythons` need, besides the system's libraries."""
     with open(program, "rb") as stream:  # A long interpreter path is on the second line.
         script = re.match(rb"#!(?:/bin/sh\n'''exec' [\"']?)?(/[^\"\n]*/python[\d.]*)", stream.read(4096))
-    found = [program]
-    for python in dict.fromkeys([*pythons, *([os.fsdecode(script[1])] if script else [])]):
+    interpreters = list(pythons)
+    if script:
+        interpreters.append(os.fsdecode(script[1]))
+    needed_paths = [program]
+    for python in dict.fromkeys(interpreters):
         status, output, _error = module.run_command([python, "-I", "-c", PLACES_SCRIPT])
-        found += [] if status else json.loads(output.splitlines()[-1])
-    return sorted({path for place in found if os.path.exists(place) for path in _links(place)})
+        if not status:
+            needed_paths += json.loads(output.splitlines()[-1])
+    paths_with_links: set[str] = set()
+    for path in needed_paths:
+        if os.path.exists(path):
+            paths_with_links.update(_links(path))
+    return sorted(paths_with_links)
 
 
 def _links(path: str) -> t.Iterator[str]:

@@ -42,9 +42,10 @@ class Relay:
     """
 
     def __init__(self, service: KeyService) -> None:
-        self._service, self.failure = service, ""
-        self._own, self._other = socket.socketpair()
-        self.channel = self._other.fileno()
+        self._service = service
+        self.failure = ""
+        self._host_end, self._sandbox_end = socket.socketpair()
+        self.channel = self._sandbox_end.fileno()
         threading.Thread(target=self._serve, daemon=True).start()
 
     def respond(self, path: str, action: str, body: bytes) -> Response:
@@ -57,7 +58,7 @@ class Relay:
 
     def _serve(self) -> None:
         descriptors = array.array("i")
-        for _level, _kind, data in self._own.recvmsg(1, socket.CMSG_LEN(descriptors.itemsize))[1]:
+        for _level, _kind, data in self._host_end.recvmsg(1, socket.CMSG_LEN(descriptors.itemsize))[1]:
             descriptors.frombytes(data)
             with socket.socket(fileno=descriptors[0]) as listener:
                 while True:
@@ -72,11 +73,13 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     """The handler of one connection. Its `server` is the relay."""
 
     def do_POST(self) -> None:
-        action, size = self.headers.get("X-Amz-Target", ""), int(self.headers.get("Content-Length") or 0)
+        action = self.headers.get("X-Amz-Target", "")
+        size = int(self.headers.get("Content-Length") or 0)
         relay = t.cast(Relay, self.server)
-        status, body = (
-            relay.respond(self.path, action, self.rfile.read(size)) if 0 <= size <= MAX_BODY_BYTES else DENIED
-        )
+        if 0 <= size <= MAX_BODY_BYTES:
+            status, body = relay.respond(self.path, action, self.rfile.read(size))
+        else:
+            status, body = DENIED
         self.send_response(status)
         self.send_header("Content-Type", KMS_TYPE if action else "application/json")
         self.send_header("Content-Length", str(len(body)))

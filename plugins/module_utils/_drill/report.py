@@ -9,7 +9,10 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-PASSED, ARCHIVE_ONLY, FAILED, REFUSED = "passed", "archive_only", "failed", "refused"
+PASSED = "passed"
+ARCHIVE_ONLY = "archive_only"
+FAILED = "failed"
+REFUSED = "refused"
 VERDICTS = {PASSED: "passed", ARCHIVE_ONLY: "verified only the archive", FAILED: "failed", REFUSED: "was refused"}
 
 
@@ -42,7 +45,10 @@ class Report:
 
     @property
     def summary(self) -> str:
-        return f"The drill on {self.host} {VERDICTS[self.verdict]}{f': {self.reason}' if self.reason else ''}"
+        summary = f"The drill on {self.host} {VERDICTS[self.verdict]}"
+        if self.reason:
+            summary += f": {self.reason}"
+        return summary
 
     def lines(self) -> list[str]:
         """Return the report as lines of text."""
@@ -56,18 +62,18 @@ class Report:
         if self.recovery_seconds is not None:
             lines.append(f"time to recover: {self.recovery_seconds} s, with {self.product} {self.version}")
         if self.counts:
-            lines.append(
-                "read: " + ", ".join(f"{kind.replace('_', ' ')} {number}" for kind, number in self.counts.items())
-            )
+            counts = [f"{kind.replace('_', ' ')} {number}" for kind, number in self.counts.items()]
+            lines.append("read: " + ", ".join(counts))
         if self.upgrade:
             added = f", and adds {', '.join(self.upgrade['added'])}" if self.upgrade["added"] else ""
             lines.append(f"upgrade: {self.product} {self.upgrade['version']} reads the same secrets{added}")
-        return [*lines, *(f"warning: {warning}" for warning in self.warnings)]
+        lines += [f"warning: {warning}" for warning in self.warnings]
+        return lines
 
 
 def duration(seconds: int) -> str:
     """Return a duration in the largest unit of which it has at least two."""
-    size, unit = next(
-        ((size, unit) for size, unit in ((86400, "days"), (3600, "h"), (60, "min")) if seconds >= 2 * size), (1, "s")
-    )
-    return f"{seconds // size} {unit}"
+    for size, unit in ((86400, "days"), (3600, "h"), (60, "min")):
+        if seconds >= 2 * size:
+            return f"{seconds // size} {unit}"
+    return f"{seconds} s"

@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import stat
 import subprocess
 import sys
 import time
@@ -22,7 +23,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 
 HOME = "/.drill"
-PROGRAM, SNAPSHOT, SERVER = "drill.pyz", "snapshot", "server"
+PROGRAM = "drill.pyz"
+SNAPSHOT = "snapshot"
+SERVER = "server"
 # Not all of /usr, because software in /usr/local may keep its data and sockets there.
 SYSTEM = (
     "/bin",
@@ -61,11 +64,21 @@ def can_execute(program: str) -> bool:
 
     It has no capabilities, so file modes apply even to root.
     """
-    groups, path = {os.getegid(), *os.getgroups()}, pathlib.Path(program)
-    return all(
-        status.st_mode & (0o100 if status.st_uid == os.geteuid() else 0o010 if status.st_gid in groups else 0o001)
-        for status in map(os.stat, filter(os.path.exists, (path, *path.parents)))
-    )
+    groups = {os.getegid(), *os.getgroups()}
+    path = pathlib.Path(program)
+    for part in (path, *path.parents):
+        if not os.path.exists(part):
+            continue
+        status = os.stat(part)
+        if status.st_uid == os.geteuid():
+            execute_bit = stat.S_IXUSR
+        elif status.st_gid in groups:
+            execute_bit = stat.S_IXGRP
+        else:
+            execute_bit = stat.S_IXOTH
+        if not status.st_mode & execute_bit:
+            return False
+    return True
 
 
 def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
@@ -73,13 +86,16 @@ def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
     for file in files.values():
         file.seek(0)
     descriptors = {name: file.fileno() for name, file in files.items()}
+    inherited = list(descriptors.values())
+    if order.relay:
+        inherited.append(order.relay)
     python = [os.path.realpath(sys.executable), "-I", "-S", "-c", START % order.inside, f"{HOME}/{PROGRAM}"]
     with subprocess.Popen(
         [*command(order.places, descriptors), *python],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
-        pass_fds=[*descriptors.values(), *filter(None, [order.relay])],
+        pass_fds=inherited,
         env={"PATH": os.environ.get("PATH", os.defpath), "HOME": HOME, "LC_ALL": "C.UTF-8"},
     ) as process:
         try:
@@ -100,7 +116,8 @@ def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
 
 def _wait(process: subprocess.Popen[bytes], order: Order) -> tuple[bytes, bytes]:
     """Send the order, and return the sandbox's output and errors. Raise RaftError if it runs out of time or memory."""
-    deadline, unsent = time.monotonic() + order.timeout, t.cast("bytes | None", order.line())
+    deadline = time.monotonic() + order.timeout
+    unsent: bytes | None = order.line()
     while time.monotonic() < deadline:
         try:
             return process.communicate(unsent, timeout=POLL_S)

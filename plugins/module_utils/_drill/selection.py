@@ -53,21 +53,28 @@ class Selection(t.NamedTuple):
         is_latest = wanted in ("", choice.LATEST)
         stored = names.complete(files, cluster, now)
         try:
-            name = choice.choose(files, cluster, (running or choice.LATEST) if is_latest else wanted, now, running)
+            default = running or choice.LATEST
+            request = default if is_latest else wanted
+            name = choice.choose(files, cluster, request, now, running)
         except Refused as exc:
             advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
-        own = (
-            [] if wanted == name.file else [other for other in reversed(stored) if other.cluster_id == name.cluster_id]
-        )
-        if before and own:
-            if own[-1].time >= before:
-                raise RaftError(f"{place} has no snapshot from before that time. The oldest is {own[-1].file}")
-            name = next(other for other in own if other.time < before)
-        older = [other.file for other in own if other.time < name.time]
-        others = [other for other in stored if other.cluster_id != name.cluster_id and not other.is_replaced(files)]
-        newest = {other.cluster_id: other.file for other in others if is_latest}
-        return cls(name, files[name.file], {file: files[file] for file in newest.values()}, wanted == name.file, older)
+        is_named = wanted == name.file
+        history = []  # The snapshots of the chosen cluster, newest first.
+        if not is_named:
+            history = [snapshot for snapshot in reversed(stored) if snapshot.cluster_id == name.cluster_id]
+        if before and history:
+            if history[-1].time >= before:
+                raise RaftError(f"{place} has no snapshot from before that time. The oldest is {history[-1].file}")
+            name = next(snapshot for snapshot in history if snapshot.time < before)
+        older = [snapshot.file for snapshot in history if snapshot.time < name.time]
+        newest_of_others = {}
+        if is_latest:
+            for snapshot in stored:
+                if snapshot.cluster_id != name.cluster_id and not snapshot.is_replaced(files):
+                    newest_of_others[snapshot.cluster_id] = snapshot.file
+        other_sizes = {file: files[file] for file in newest_of_others.values()}
+        return cls(name, files[name.file], other_sizes, is_named, older)
 
     @property
     def warnings(self) -> list[str]:
@@ -78,8 +85,9 @@ class Selection(t.NamedTuple):
 
         `secrets` is the number of its KV secrets, if that is known.
         """
+        size_limit = self.size if secrets == 0 else 2 * self.size
         for file, size in self.others.items():
-            if size > (self.size if secrets == 0 else 2 * self.size):
+            if size > size_limit:
                 raise RaftError(
                     f"{self.name.file} seems to be from a rebuilt, empty cluster, because {file} of another cluster "
                     "with this name has more data. Restore that one. If the running cluster is the right one, set "

@@ -33,7 +33,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.log import err
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, VAULT
 
 ADDRESS = "127.0.0.1:8200"  # The sandbox has a loopback interface of its own.
-CONFIGURATION, DATA, LOG = "server.json", "data", "server.log"
+CONFIGURATION = "server.json"
+DATA = "data"
+LOG = "server.log"
 WAIT_S = 120  # For a server to start or to become active, plus a second for each MB of the snapshot.
 STOP_WAIT_S = 15
 AUDIT_FILE = re.compile(r'unable to open \\*"(.+?)\\*" for writing.*permission denied')
@@ -65,9 +67,9 @@ def configuration(order: Order) -> dict[str, t.Any]:
     if order.relay:
         settings["seal"] = order.seal
     for name, key_id in zip(("current_key", "previous_key"), order.seal_keys):
-        settings.setdefault("seal", {"static": {}})["static"].update(
-            {name: f"env://{name.upper()}", f"{name}_id": key_id}
-        )
+        seal = settings.setdefault("seal", {"static": {}})
+        seal["static"][name] = f"env://{name.upper()}"
+        seal["static"][f"{name}_id"] = key_id
     return settings
 
 
@@ -75,11 +77,12 @@ class Server:
     """A server with its files in the working directory. Its methods raise RaftError with the cause of a failure."""
 
     def __init__(self, order: Order, snapshot: str) -> None:
-        self._order, self._snapshot = order, snapshot
-        self._patience = WAIT_S + os.path.getsize(snapshot) // 1_000_000
+        self._order = order
+        self._snapshot = snapshot
+        self._wait_seconds = WAIT_S + os.path.getsize(snapshot) // 1_000_000
         self._process: subprocess.Popen[bytes] | None = None
         self._audit_files: set[str] = set()
-        self.api = Api(f"http://{ADDRESS}", timeout=self._patience)
+        self.api = Api(f"http://{ADDRESS}", timeout=self._wait_seconds)
         os.mkdir(DATA)
         pathlib.Path(CONFIGURATION).write_text(json.dumps(configuration(order)), encoding="utf-8")
 
@@ -129,9 +132,8 @@ class Server:
         OpenBao and Vault create missing directories with mode 0600, and then cannot enter them. The paths are encrypted
         in the snapshot, so only the server's log tells them.
         """
-        return (
-            set(AUDIT_FILE.findall(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace"))) - self._audit_files
-        )
+        log = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")
+        return set(AUDIT_FILE.findall(log)) - self._audit_files
 
     def _start(self, program: str) -> None:
         keys = dict(zip(("CURRENT_KEY", "PREVIOUS_KEY"), self._order.seal_keys.values()))
@@ -145,8 +147,8 @@ class Server:
                     stderr=log,
                 )
         except OSError as exc:
-            kind = Refused if program == self._order.program or isinstance(exc, PermissionError) else RaftError
-            raise kind(f"{program} cannot be started in the sandbox: {exc.strerror}") from None
+            error_class = Refused if program == self._order.program or isinstance(exc, PermissionError) else RaftError
+            raise error_class(f"{program} cannot be started in the sandbox: {exc.strerror}") from None
         self._until(lambda: self.status, "start")
 
     def _unseal(self, shares: t.Sequence[str]) -> None:
@@ -164,9 +166,10 @@ class Server:
         """Send the snapshot. With auto-unseal it is not forced, so that the server verifies the seal's key."""
         try:
             with open(self._snapshot, "rb") as stream:
-                api.upload(f"sys/storage/raft/snapshot{'' if self._order.unseals_itself else '-force'}", stream)
+                endpoint = "snapshot" if self._order.unseals_itself else "snapshot-force"
+                api.upload(f"sys/storage/raft/{endpoint}", stream)
         except Unreachable as exc:
-            raise limits.judged(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
+            raise limits.error_for(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
         except ApiError as exc:
             if self._order.relay and exc.says("could not verify hash file"):
                 raise RaftError(
@@ -178,19 +181,19 @@ class Server:
                     "the stored key is wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"
                 ) from None
             reason = "; ".join(exc.errors)[:300] or "no reason given"
-            raise limits.judged(f"the server rejected the snapshot with status {exc.status}: {reason}") from None
+            raise limits.error_for(f"the server rejected the snapshot with status {exc.status}: {reason}") from None
 
     def _root_token(self) -> str:
         attempt = self.api.request("PUT", "sys/generate-root/attempt", {})
         kind = "recovery" if self._order.unseals_itself else "unseal"
         try:
             for share in self._order.shares:
-                progress = self.api.request(
-                    "PUT", "sys/generate-root/update", {"key": share, "nonce": attempt["nonce"]}
-                )
+                request = {"key": share, "nonce": attempt["nonce"]}
+                progress = self.api.request("PUT", "sys/generate-root/update", request)
                 if progress.get("encoded_token"):
                     encoded = base64.b64decode(progress["encoded_token"] + "==")
-                    return bytes(one ^ other for one, other in zip(encoded, attempt["otp"].encode())).decode()
+                    pad = attempt["otp"].encode()
+                    return bytes(byte ^ pad_byte for byte, pad_byte in zip(encoded, pad)).decode()
         except ApiError as exc:
             raise RaftError(
                 f"the {kind} keys give no root token for the snapshot ({'; '.join(exc.errors)}). {KEY_ADVICE}"
@@ -200,23 +203,24 @@ class Server:
         )
 
     def _until(self, condition: t.Callable[[], object], goal: str) -> None:
-        deadline = time.monotonic() + self._patience
+        deadline = time.monotonic() + self._wait_seconds
         while time.monotonic() < deadline:
             with contextlib.suppress(ApiError, Unreachable):
                 if condition():
                     return
             if self._process and self._process.poll() is not None:
                 status = self._process.returncode
-                raise limits.judged(
+                raise limits.error_for(
                     f"the server ended with status {status} before it could {goal}. {self._last_error()}", status
                 )
             time.sleep(0.1)
-        raise limits.judged(f"the server did not {goal} within {self._patience} s. {self._last_error()}")
+        raise limits.error_for(f"the server did not {goal} within {self._wait_seconds} s. {self._last_error()}")
 
     def _last_error(self) -> str:
         """Return a sentence with the last errors in the server's log, or else with its last line."""
         lines = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace").strip().splitlines()
-        errors = errors_in([line for line in lines if "expiration:" not in line], time.time()) or lines[-1:]
+        relevant_lines = [line for line in lines if "expiration:" not in line]
+        errors = errors_in(relevant_lines, time.time()) or lines[-1:]
         return f"Its log says: {' '.join(errors)}" if errors else "Its log is empty"
 
 
