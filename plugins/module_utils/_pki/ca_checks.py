@@ -33,7 +33,9 @@ except ImportError:
     pass  # reported by x509.require_library
 
 CONNECT_TIMEOUT_S = 5.0
-NONE, OWN, FOREIGN = "none", "own", "foreign"
+NONE = "none"
+OWN = "own"
+FOREIGN = "foreign"
 # OpenSSL's verification codes that concern the issuer. With other errors, such as expiry, the certificate may be from
 # this CA.
 ISSUER_ERROR_CODES = (2, 7, 18, 19, 20, 21)
@@ -71,32 +73,29 @@ class HostCertificates:
     key: str = ""
 
 
-def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
-    """Raise Refused if the cluster already has a CA and the controller's CA (`own`) is missing or is a different one.
+def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
+    """Raise Refused if the cluster already has a CA and the controller's CA (`ca`) is missing or is a different one.
 
     If a host's certificate files are unknown, for example because it is outside the run, the certificate at its API
     address is checked.
     """
     pki_x509.require_library()
-    asked = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
-    with ThreadPoolExecutor(max_workers=16) as pool:
-        trusted = _read(own.cert)
-        shown = dict(zip(asked, pool.map(lambda url: _classify_served_certificate(url, trusted), asked)))
-    having = [
-        evidence
-        for evidence in hosts
-        if evidence.ca or evidence.certificate or evidence.state or shown.get(evidence.url, NONE) != NONE
-    ]
-    missing = _missing(own)
-    if having and missing:
-        raise Refused(
-            f"{', '.join(evidence.host for evidence in having)}: the cluster has a CA, but {missing} on this controller"
-            f"{', and a new CA would be made that no client trusts' if own.key else ''}; {ADVICE}"
-        )
-    for evidence in having:
-        reason = _difference(own, evidence)
-        if not reason and shown.get(evidence.url) == FOREIGN:
-            reason = f"shows a certificate that the CA in {own.cert} has not issued"
+    unknown_urls = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
+    served = dict(zip(unknown_urls, _classify_served_certificates(unknown_urls, _read(ca.cert))))
+    built_hosts = []
+    for evidence in hosts:
+        serves_tls = served.get(evidence.url, NONE) != NONE
+        if evidence.ca or evidence.certificate or evidence.state or serves_tls:
+            built_hosts.append(evidence)
+    missing = _missing(ca)
+    if built_hosts and missing:
+        names = ", ".join(evidence.host for evidence in built_hosts)
+        consequence = ", and a new CA would be made that no client trusts" if ca.key else ""
+        raise Refused(f"{names}: the cluster has a CA, but {missing} on this controller{consequence}; {ADVICE}")
+    for evidence in built_hosts:
+        reason = _difference(ca, evidence)
+        if not reason and served.get(evidence.url) == FOREIGN:
+            reason = f"shows a certificate that the CA in {ca.cert} has not issued"
         if reason:
             raise Refused(
                 f"{evidence.host} {reason}; it would get a certificate that its clients do not trust; {ADVICE}"
@@ -110,21 +109,30 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
     otherwise keep the keys that this controller has.
     """
     pki_x509.require_library()
-    trusted, older = _authorities(_read(ca_cert)), []
+    trusted = _readable_certificates(_read(ca_cert))
+    older = []
     for evidence in hosts:
-        theirs, own = _authorities(evidence.certificate), _authorities(_read(evidence.own) if evidence.own else "")
-        # A missing certificate would be issued for the key on this controller.
-        mine = own[0] if own else pki_certificate.load_key(evidence.key) if evidence.key else None
-        if not theirs or mine is None or (own and pki_x509.not_before(theirs[0]) <= pki_x509.not_before(own[0])):
+        host_chain = _readable_certificates(evidence.certificate)
+        controller_chain = _readable_certificates(_read(evidence.own)) if evidence.own else []
+        key_holder: object = None
+        if controller_chain:
+            key_holder = controller_chain[0]
+        elif evidence.key:  # A missing certificate would be issued for the key on this controller.
+            key_holder = pki_certificate.load_key(evidence.key)
+        if not host_chain or key_holder is None:
+            continue
+        if controller_chain and pki_x509.not_before(host_chain[0]) <= pki_x509.not_before(controller_chain[0]):
             continue
         # If this controller missed a CA rotation, it would sign with the old CA.
-        known = not trusted or any(issued_by(one, authority) for one in theirs for authority in trusted)
-        same_key = _fingerprint(theirs[0]) == _fingerprint(mine)
-        if not (evidence.host in remade and known and (new_keys or same_key)):
+        knows_ca = not trusted or _any_issued_by(host_chain, trusted)
+        same_key = _fingerprint(host_chain[0]) == _fingerprint(key_holder)
+        safely_reissued = evidence.host in remade and knows_ca and (new_keys or same_key)
+        if not safely_reissued:
             older.append(evidence)
     if older:
+        names = ", ".join(evidence.host for evidence in older)
         raise Refused(
-            f"{', '.join(evidence.host for evidence in older)}: the host's certificate is newer than {older[0].own}, "
+            f"{names}: the host's certificate is newer than {older[0].own}, "
             "which would replace it and could bring back a key that was retired after a leak; nothing was changed. "
             "Copy the PKI directory from the controller that issued the newer certificates. If it is lost, the "
             "playbook rotate_certificates with holdfast_force=true gives all servers new keys. To install older "
@@ -134,13 +142,13 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
 
 def check_there(hosts: t.Sequence[HostCertificates]) -> None:
     """Raise Refused if this controller lacks a certificate or key that the run has to copy to a host."""
-    missing = [
-        path
-        for evidence in hosts
-        if evidence.own
-        for path in (evidence.own, evidence.key)
-        if path and not os.path.isfile(path)
-    ]
+    missing = []
+    for evidence in hosts:
+        if not evidence.own:
+            continue
+        for path in (evidence.own, evidence.key):
+            if path and not os.path.isfile(path):
+                missing.append(path)
     if missing:
         raise Refused(
             f"{', '.join(missing)}: not on this controller, but required by the servers; nothing was changed. Copy the "
@@ -150,8 +158,7 @@ def check_there(hosts: t.Sequence[HostCertificates]) -> None:
 
 
 def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> None:
-    """Raise Refused unless every server presents a certificate from the first CA in `ca_cert`, if that file has several
-    CAs.
+    """Raise Refused if `ca_cert` has several CAs, unless every server presents a certificate from the first.
 
     Only the first CA remains after a rotation, so any other server would become unreachable. Each of `servers` has
     `host` and `url`.
@@ -160,15 +167,15 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
     if len(trusted) < 2:
         return
     pem = pki_certificate.pem_of(trusted[:1]).decode()
-    asked = [
-        (str(server["host"]), str(server["url"]))
-        for server in servers
-        if str(server.get("url") or "").startswith("https://")
-    ]
-    with ThreadPoolExecutor(max_workers=16) as pool:
-        shown = list(zip(asked, pool.map(lambda server: _classify_served_certificate(server[1], pem), asked)))
-    old = [host for (host, _url), found in shown if found == FOREIGN]
-    silent = [f"{host} ({url})" for (host, url), found in shown if found == NONE]
+    tls_servers = [server for server in servers if str(server.get("url") or "").startswith("https://")]
+    urls = [str(server["url"]) for server in tls_servers]
+    old = []
+    silent = []
+    for server, origin in zip(tls_servers, _classify_served_certificates(urls, pem)):
+        if origin == FOREIGN:
+            old.append(str(server["host"]))
+        elif origin == NONE:
+            silent.append(f"{server['host']} ({server['url']})")
     if old:
         raise Refused(
             f"{', '.join(old)}: still using a certificate of the old CA, and would become unreachable without that CA. "
@@ -181,42 +188,57 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
         )
 
 
-def _missing(own: ControllerCa) -> str:
+def _classify_served_certificates(urls: t.Sequence[str], trusted: str) -> list[str]:
+    """Classify the certificates at several addresses in parallel."""
+    with ThreadPoolExecutor(max_workers=16) as pool:
+        return list(pool.map(lambda url: _classify_served_certificate(url, trusted), urls))
+
+
+def _any_issued_by(chain: t.Sequence[x509.Certificate], authorities: t.Collection[x509.Certificate]) -> bool:
+    """Return whether one of the authorities has issued a certificate in `chain`."""
+    for certificate in chain:
+        if any(issued_by(certificate, authority) for authority in authorities):
+            return True
+    return False
+
+
+def _missing(ca: ControllerCa) -> str:
     """Return a message if the controller lacks its CA's key or certificate, or ""."""
-    if own.key and pki_certificate.load_key(own.key) is None:
-        return f"there is no {own.key}"
-    return "" if _authorities(_read(own.cert)) else f"there is no certificate in {own.cert}"
+    if ca.key and pki_certificate.load_key(ca.key) is None:
+        return f"there is no {ca.key}"
+    if not _readable_certificates(_read(ca.cert)):
+        return f"there is no certificate in {ca.cert}"
+    return ""
 
 
-def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
-    """Return an error message if the host's CA or certificate does not match the CA on the Ansible controller, or
-    "".
-    """
-    authorities = _authorities(_read(own.cert))
+def _difference(ca: ControllerCa, evidence: HostCertificates) -> str:
+    """Return an error message if the host's CA or certificate does not match the controller's CA, or ""."""
+    authorities = _readable_certificates(_read(ca.cert))
     trusted = {_fingerprint(authority): authority for authority in authorities}
-    if own.key:  # the run signs with the key, whatever the certificate file says
-        key = pki_certificate.load_key(own.key)
+    if ca.key:  # the run signs with the key, whatever the certificate file says
+        key = pki_certificate.load_key(ca.key)
         signer = _fingerprint(key) if key else ""
-        trusted = {found: authority for found, authority in trusted.items() if found == signer}
+        trusted = {fingerprint: authority for fingerprint, authority in trusted.items() if fingerprint == signer}
         if not trusted:
-            return f"has a certificate already, and {own.key} is not the key of {own.cert}"
-    theirs = _authorities(evidence.ca)
-    if theirs:
-        if not any(_fingerprint(authority) in trusted for authority in theirs):
-            return f"has the CA {_described(theirs[0])}, this controller {_described(authorities[0])} ({own.cert})"
-        names = [pki_certificate.describe(authority)["common_name"] for authority in theirs]
-        if own.key and own.common_name not in names:
-            return f"has the CA {_described(theirs[0])}, and holdfast_pki_ca_common_name is now {own.common_name!r}"
+            return f"has a certificate already, and {ca.key} is not the key of {ca.cert}"
+    host_cas = _readable_certificates(evidence.ca)
+    if host_cas:
+        if not any(_fingerprint(authority) in trusted for authority in host_cas):
+            return f"has the CA {_described(host_cas[0])}, this controller {_described(authorities[0])} ({ca.cert})"
+        names = [pki_certificate.describe(authority)["common_name"] for authority in host_cas]
+        if ca.key and ca.common_name not in names:
+            return f"has the CA {_described(host_cas[0])}, and holdfast_pki_ca_common_name is now {ca.common_name!r}"
         return ""
-    chain = _authorities(evidence.certificate)
-    if chain and not any(issued_by(one, authority) for one in chain for authority in trusted.values()):
-        return f"has a certificate of {chain[0].issuer.rfc4514_string()} that the CA in {own.cert} has not issued"
+    chain = _readable_certificates(evidence.certificate)
+    if chain and not _any_issued_by(chain, trusted.values()):
+        return f"has a certificate of {chain[0].issuer.rfc4514_string()} that the CA in {ca.cert} has not issued"
     return ""
 
 
 def _classify_served_certificate(url: str, trusted: str) -> str:
-    """Classify the certificate at `url`: NONE without a TLS listener, FOREIGN if no CA in `trusted` (PEM) issued it, or
-    else OWN.
+    """Classify the certificate at `url`.
+
+    Return NONE without a TLS listener, FOREIGN if no CA in `trusted` (PEM) issued it, or else OWN.
     """
     parts = urlsplit(url)
     if parts.scheme != "https" or not parts.hostname:
@@ -229,9 +251,8 @@ def _classify_served_certificate(url: str, trusted: str) -> str:
     except (ValueError, ssl.SSLError):  # `trusted` has no certificates
         context.verify_mode = ssl.CERT_NONE
     try:
-        with socket.create_connection(
-            (parts.hostname, parts.port or 443), timeout=CONNECT_TIMEOUT_S
-        ) as plain, context.wrap_socket(plain):
+        address = (parts.hostname, parts.port or 443)
+        with socket.create_connection(address, timeout=CONNECT_TIMEOUT_S) as plain, context.wrap_socket(plain):
             return OWN
     except ssl.SSLCertVerificationError as exc:
         return FOREIGN if exc.verify_code in ISSUER_ERROR_CODES else OWN
@@ -239,20 +260,21 @@ def _classify_served_certificate(url: str, trusted: str) -> str:
         return NONE
 
 
-def _authorities(pem: str) -> list[x509.Certificate]:
+def _readable_certificates(pem: str) -> list[x509.Certificate]:
     """Return every readable certificate in a PEM string."""
-    found = []
+    certificates = []
     for block in re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL):
         try:
-            found.append(x509.load_pem_x509_certificate(block.encode()))
+            certificates.append(x509.load_pem_x509_certificate(block.encode()))
         except ValueError:
             continue
-    return found
+    return certificates
 
 
 def _fingerprint(holder: t.Any) -> str:
     """Return the SHA-256 fingerprint of the public key of a certificate or private key."""
-    encoding, form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
+    encoding = serialization.Encoding.DER
+    form = serialization.PublicFormat.SubjectPublicKeyInfo
     return hashlib.sha256(holder.public_key().public_bytes(encoding, form)).hexdigest()
 
 

@@ -76,105 +76,121 @@ class CertificatePaths:
 class Finding:
     """The result of comparing an existing certificate with the desired one.
 
-    `shown` has its fields, for a diff, and `reasons` lists its problems. Every problem but KEY_MODE needs a new
+    `description` has its fields, for a diff, and `reasons` lists its problems. Every problem but KEY_MODE needs a new
     certificate.
     """
 
-    shown: dict[str, t.Any]
+    description: dict[str, t.Any]
     reasons: tuple[str, ...]
 
 
 def normal_names(names: t.Sequence[str]) -> tuple[str, ...]:
     """Return the names normalised and sorted. Raises RaftError for a name that is not a valid `DNS:` or `IP:` entry."""
-    result = set()
+    normalised = set()
     for name in names:
         kind, _colon, value = name.partition(":")
         if kind == "DNS" and value:
             try:
-                result.add(f"DNS:{value.lower().encode('idna').decode() if not value.isascii() else value.lower()}")
+                host = value.lower()
+                if not value.isascii():
+                    host = host.encode("idna").decode()
+                normalised.add(f"DNS:{host}")
             except ValueError:
                 raise RaftError(f"{name!r} is not a host name") from None
         elif kind == "IP":
             try:
-                result.add(f"IP:{ipaddress.ip_address(value)}")
+                normalised.add(f"IP:{ipaddress.ip_address(value)}")
             except ValueError:
                 raise RaftError(f"{name!r} is not an IP address") from None
         else:
             raise RaftError(f"{name!r} is not a valid subject alternative name; write DNS:host or IP:address")
-    return tuple(sorted(result))
+    return tuple(sorted(normalised))
 
 
-def inspect(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> Finding:
+def inspect(paths: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> Finding:
     """Compare the existing certificate and key with `wanted`."""
-    key, certificate = load_key(place.key), load_certificate(place.cert)
+    key = load_key(paths.key)
+    certificate = load_certificate(paths.cert)
     reasons = []
     if key is None:
         reasons.append("no key")
-    elif _exposed(place.key):
+    elif _exposed(paths.key):
         reasons.append(KEY_MODE)
     if certificate is None:
         return Finding({}, (*reasons, "no certificate"))
-    issuer = certificate if wanted.usage == "ca" else load_certificate(place.ca_cert)
-    shown = describe(certificate)
+    issuer = certificate if wanted.usage == "ca" else load_certificate(paths.ca_cert)
+    description = describe(certificate)
     if key is not None and _public(key.public_key()) != _public(certificate.public_key()):
         reasons.append("certificate of another key")
     if issuer is None or not issued_by(certificate, issuer):
         reasons.append("not signed by this CA")
     for name, value in (("common_name", wanted.common_name), ("names", list(wanted.names)), ("usage", wanted.usage)):
-        if shown[name] != value:
+        if description[name] != value:
             reasons.append(f"other {name}")
     if not_before(certificate) > now:
         reasons.append("not yet valid")
     if not_after(certificate) - now < datetime.timedelta(days=wanted.renew_before_days):
         reasons.append(EXPIRES_SOON)
-    return Finding(shown, tuple(reasons))
+    return Finding(description, tuple(reasons))
 
 
-def require_usable_ca(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> None:
+def require_usable_ca(paths: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> None:
     """Raise RaftError if the CA exists but cannot sign now.
 
     It is never replaced automatically, because clients trust it.
     """
-    path, key_path = (place.cert, place.key) if wanted.usage == "ca" else (place.ca_cert, place.ca_key)
+    if wanted.usage == "ca":
+        path = paths.cert
+        key_path = paths.key
+    else:
+        path = paths.ca_cert
+        key_path = paths.ca_key
     ca = load_certificate(path)
     if ca is None:
         return
-    way_out = f"move {path} away to have a new one issued with the key {key_path}, and give the new one to every client"
-    if outside(ca, now):
-        raise RaftError(f"the CA {path} {outside(ca, now)}; correct the clock, or {way_out}")
+    advice = f"move {path} away to have a new one issued with the key {key_path}, and give the new one to every client"
+    if validity_error(ca, now):
+        raise RaftError(f"the CA {path} {validity_error(ca, now)}; correct the clock, or {advice}")
     key = load_key(key_path)
     if key is None or _public(key.public_key()) != _public(ca.public_key()):
-        fault = "is missing" if key is None else "does not belong to it"
+        problem = "is missing" if key is None else "does not belong to it"
         if wanted.usage == "ca" and os.path.exists(f"{os.path.splitext(path)[0]}-next.pem"):
             raise RaftError(
                 f"the CA rotation in {path} was interrupted; run holdfast_rotate=ca_switch again to finish it"
             )
         raise RaftError(
-            f"the key {key_path} of the CA {path} {fault}; bring the right key back from a backup, or {way_out}"
+            f"the key {key_path} of the CA {path} {problem}; bring the right key back from a backup, or {advice}"
         )
 
 
-def outside(certificate: x509.Certificate, now: datetime.datetime) -> str:
+def validity_error(certificate: x509.Certificate, now: datetime.datetime) -> str:
     """Return a phrase such as "expired at ..." if the certificate is not valid at `now`, or "" if it is."""
     if not_before(certificate) > now:
-        return f"is not valid before {_text(not_before(certificate))}, and the controller's clock says {_text(now)}"
+        return (
+            f"is not valid before {_timestamp(not_before(certificate))}, and the controller's clock says "
+            f"{_timestamp(now)}"
+        )
     if not_after(certificate) <= now:
-        return f"expired at {_text(not_after(certificate))}, and the controller's clock says {_text(now)}"
+        return f"expired at {_timestamp(not_after(certificate))}, and the controller's clock says {_timestamp(now)}"
     return ""
 
 
 def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) -> list[str]:
-    """Return the problems with a server's certificate (optionally followed by its chain), its key and its CA, all in
-    PEM.
+    """Return the problems with a server's certificate, its key and its CA, all in PEM.
+
+    The certificate may be followed by its chain.
 
     As in Go clients, every certificate in `ca` is a trust anchor. An empty `ca` is not checked.
     """
-    chain, anchors = certificates_in(certificate), certificates_in(ca)
+    chain = certificates_in(certificate)
+    anchors = certificates_in(ca)
     if not chain and certificates_in(key):
         return ["the certificate file contains no certificate, but the key file does: they are swapped"]
     if not chain or form(certificate) == SHIFTED:
         return [f"the certificate {form(certificate)}"]
-    found = [f"the certificate {outside(chain[0], now)}"] if outside(chain[0], now) else []
+    problems = []
+    if error := validity_error(chain[0], now):
+        problems.append(f"the certificate {error}")
     try:
         if form(key) in (SHIFTED, OPENSSH):
             raise ValueError  # cryptography accepts this format, but the servers do not
@@ -182,17 +198,17 @@ def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) ->
         if public != _public(chain[0].public_key()):
             if any(public == _public(other.public_key()) for other in chain):
                 return [
-                    f"its file begins with the certificate of {_called(chain[0].subject)}, and the server's own must "
-                    "come first"
+                    f"its file begins with the certificate of {_quoted_name(chain[0].subject)}, and the server's own "
+                    "must come first"
                 ]
-            found.append("the key does not belong to the certificate")
+            problems.append("the key does not belong to the certificate")
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        found.append(f"the key {form(key)}")
+        problems.append(f"the key {form(key)}")
     if not ca:
-        return found
+        return problems
     if not anchors:
-        return [*found, f"the CA {form(ca)}"]
-    return found + _untrusted(chain, anchors, now)
+        return [*problems, f"the CA {form(ca)}"]
+    return problems + _untrusted(chain, anchors, now)
 
 
 SHIFTED = "is indented or quoted, and each line of PEM must begin at the left"
@@ -223,38 +239,46 @@ FORMS = (
 
 def form(content: bytes) -> str:
     """Return a phrase that explains why `content` has no readable PEM certificate or key."""
-    found = (text for pattern, text in FORMS if re.search(pattern.encode("latin-1"), content, re.DOTALL | re.MULTILINE))
-    return next(found, "is damaged, or is not PEM")
+    for pattern, explanation in FORMS:
+        if re.search(pattern.encode("latin-1"), content, re.DOTALL | re.MULTILINE):
+            return explanation
+    return "is damaged, or is not PEM"
 
 
-def _called(name: x509.Name) -> str:
+def _quoted_name(name: x509.Name) -> str:
     return f'"{name.rfc4514_string()}"'
 
 
+def _issuer_among(candidates: list[x509.Certificate], certificate: x509.Certificate) -> x509.Certificate | None:
+    """Return the first candidate that has issued `certificate`, other than itself."""
+    for candidate in candidates:
+        if candidate is not certificate and issued_by(certificate, candidate):
+            return candidate
+    return None
+
+
 def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], now: datetime.datetime) -> list[str]:
-    """Return the reason why `chain` does not lead to a trust anchor through currently valid certificates, or [] if it
-    does.
-    """
+    """Return why `chain` does not lead to a trust anchor through currently valid certificates, or [] if it does."""
     current = chain[0]
     for _step in chain:
         if current in anchors:
             return []
         signers = [ca for ca in anchors if issued_by(current, ca)]
-        if any(not outside(ca, now) for ca in signers):
+        if any(not validity_error(ca, now) for ca in signers):
             return []
         if signers:
-            return [f"the CA {outside(signers[0], now)}"]
-        between = next((ca for ca in chain[1:] if ca is not current and issued_by(current, ca)), None)
-        if between is None:
+            return [f"the CA {validity_error(signers[0], now)}"]
+        intermediate = _issuer_among(chain[1:], current)
+        if intermediate is None:
             break
-        if outside(between, now):
-            return [f"the intermediate CA {outside(between, now)}"]
-        current = between
+        if validity_error(intermediate, now):
+            return [f"the intermediate CA {validity_error(intermediate, now)}"]
+        current = intermediate
     if current.issuer in [ca.subject for ca in anchors]:
         return ["the certificate was signed by another CA of the same name"]
     return [
-        f"the certificate was not signed by the CA, but by {_called(current.issuer)}: if that is an intermediate CA, "
-        "its certificate must follow the server's own in the same file"
+        f"the certificate was not signed by the CA, but by {_quoted_name(current.issuer)}: if that is an intermediate "
+        "CA, its certificate must follow the server's own in the same file"
     ]
 
 
@@ -270,37 +294,43 @@ def pem_of(certificates: t.Sequence[x509.Certificate]) -> bytes:
     return b"".join(certificate.public_bytes(serialization.Encoding.PEM) for certificate in certificates)
 
 
-def _text(moment: datetime.datetime) -> str:
+def _timestamp(moment: datetime.datetime) -> str:
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, new_key: bool = False) -> None:
+def issue(paths: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, new_key: bool = False) -> None:
     """Issue a certificate. An existing key is reused unless `new_key` is set.
 
     Each file is written atomically, and a new key gets mode 0600. It is encrypted if the old key or the CA's key is.
     """
-    key = None if new_key else load_key(place.key)
+    key = None if new_key else load_key(paths.key)
     if key is None:
         key = ec.generate_private_key(ec.SECP256R1())
         # Other programs read a client's key, so one that the operator has left plain stays plain.
-        keeps_form = wanted.usage == "client" and os.path.exists(place.key)
-        _secret_files.write(place.key, _pem_of(key), like="" if keeps_form else place.ca_key)
-    elif _exposed(place.key):
-        _hide(place.key)
+        keeps_form = wanted.usage == "client" and os.path.exists(paths.key)
+        _secret_files.write(paths.key, _pem_of(key), like="" if keeps_form else paths.ca_key)
+    elif _exposed(paths.key):
+        _restrict_mode(paths.key)
     if wanted.usage == "ca":
-        ca_key, ca_name = key, _name(wanted.common_name)
+        ca_key = key
+        ca_name = _name(wanted.common_name)
     else:
-        signer, ca = load_key(place.ca_key), load_certificate(place.ca_cert)
+        signer = load_key(paths.ca_key)
+        ca = load_certificate(paths.ca_cert)
         if signer is None or ca is None:
-            raise RaftError(f"no CA in {place.ca_cert} and {place.ca_key}; make it first, with usage=ca")
-        ca_key, ca_name = signer, ca.subject
+            raise RaftError(f"no CA in {paths.ca_cert} and {paths.ca_key}; make it first, with usage=ca")
+        ca_key = signer
+        ca_name = ca.subject
     # During a CA rotation, the CA's file also contains the other trusted CA.
-    others = certificates_in(_content(place.cert) or b"")[1:] if wanted.usage == "ca" else []
-    write_credential(place.cert, pem_of([_certificate(wanted, key, ca_key, ca_name, now), *others]), 0o644)
+    other_cas = []
+    if wanted.usage == "ca":
+        other_cas = certificates_in(_content(paths.cert) or b"")[1:]
+    certificate = _certificate(wanted, key, ca_key, ca_name, now)
+    write_credential(paths.cert, pem_of([certificate, *other_cas]), 0o644)
 
 
 def keep(
-    place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, check_mode: bool, new_key: bool = False
+    paths: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, check_mode: bool, new_key: bool = False
 ) -> tuple[list[str], dict[str, t.Any], dict[str, t.Any]]:
     """Create or renew a certificate unless it already matches `wanted`. Raises RaftError.
 
@@ -309,23 +339,23 @@ def keep(
     """
     if wanted.renew_before_days >= wanted.valid_days:
         raise RaftError("renew_before_days must be less than valid_days, or every run would make a new certificate")
-    require_usable_ca(place, wanted, now)
-    found = inspect(place, wanted, now)
-    if set(found.reasons) <= {KEY_MODE}:
-        if found.reasons and not check_mode:
-            _hide(place.key)
-        return list(found.reasons), found.shown, found.shown
+    require_usable_ca(paths, wanted, now)
+    finding = inspect(paths, wanted, now)
+    if set(finding.reasons) <= {KEY_MODE}:
+        if finding.reasons and not check_mode:
+            _restrict_mode(paths.key)
+        return list(finding.reasons), finding.description, finding.description
     if not check_mode:
-        issue(place, wanted, now, new_key)
-        return list(found.reasons), found.shown, inspect(place, wanted, now).shown
-    not_after = _text(now + datetime.timedelta(days=wanted.valid_days))
+        issue(paths, wanted, now, new_key)
+        return list(finding.reasons), finding.description, inspect(paths, wanted, now).description
+    not_after = _timestamp(now + datetime.timedelta(days=wanted.valid_days))
     after = {
         "common_name": wanted.common_name,
         "names": list(wanted.names),
         "usage": wanted.usage,
         "not_after": not_after,
     }
-    return list(found.reasons), found.shown, after
+    return list(finding.reasons), finding.description, after
 
 
 def describe(certificate: x509.Certificate) -> dict[str, t.Any]:
@@ -335,7 +365,7 @@ def describe(certificate: x509.Certificate) -> dict[str, t.Any]:
         "common_name": names[0].value if names else "",
         "names": _names_in(certificate),
         "usage": _usage_of(certificate),
-        "not_after": _text(not_after(certificate)),
+        "not_after": _timestamp(not_after(certificate)),
     }
 
 
@@ -390,9 +420,8 @@ def _certificate(
         purpose = ExtendedKeyUsageOID.SERVER_AUTH if wanted.usage == "server" else ExtendedKeyUsageOID.CLIENT_AUTH
         builder = builder.add_extension(x509.ExtendedKeyUsage([purpose]), critical=False)
     if wanted.names:
-        builder = builder.add_extension(
-            x509.SubjectAlternativeName([_general(n) for n in wanted.names]), critical=False
-        )
+        names = [_general_name(name) for name in wanted.names]
+        builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
     return builder.sign(ca_key, hashes.SHA256())
 
 
@@ -410,7 +439,7 @@ def _key_usage(ca: bool) -> x509.KeyUsage:
     )
 
 
-def _general(name: str) -> x509.GeneralName:
+def _general_name(name: str) -> x509.GeneralName:
     kind, _colon, value = name.partition(":")
     return x509.DNSName(value) if kind == "DNS" else x509.IPAddress(ipaddress.ip_address(value))
 
@@ -420,8 +449,9 @@ def _names_in(certificate: x509.Certificate) -> list[str]:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return []
-    found = [f"DNS:{name.lower()}" for name in names.get_values_for_type(x509.DNSName)]
-    return sorted(found + [f"IP:{address}" for address in names.get_values_for_type(x509.IPAddress)])
+    hosts = [f"DNS:{name.lower()}" for name in names.get_values_for_type(x509.DNSName)]
+    addresses = [f"IP:{address}" for address in names.get_values_for_type(x509.IPAddress)]
+    return sorted(hosts + addresses)
 
 
 def _usage_of(certificate: x509.Certificate) -> str:
@@ -438,7 +468,8 @@ def _name(common_name: str) -> x509.Name:
 
 
 def _public(key: t.Any) -> bytes:
-    encoding, form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
+    encoding = serialization.Encoding.DER
+    form = serialization.PublicFormat.SubjectPublicKeyInfo
     return t.cast(bytes, key.public_bytes(encoding, form))
 
 
@@ -453,7 +484,7 @@ def _exposed(key: str) -> bool:
     return bool(os.stat(key).st_mode & EXPOSED) and not _secret_files.is_encrypted(key)
 
 
-def _hide(key: str) -> None:
+def _restrict_mode(key: str) -> None:
     try:
         os.chmod(key, 0o600)
     except OSError as exc:

@@ -19,7 +19,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._files import write_credential
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
 
-BEGIN, SWITCH, FINISH = "begin", "switch", "finish"
+BEGIN = "begin"
+SWITCH = "switch"
+FINISH = "finish"
 
 
 class Rotation:
@@ -31,9 +33,10 @@ class Rotation:
     def __init__(self, directory: str, wanted: certificate.CertificateSpec, check_mode: bool) -> None:
         self._wanted = wanted
         self._check_mode = check_mode
-        self._ca, self._key, self._next, self._next_key = (
-            os.path.join(directory, name) for name in ("ca.pem", "ca.key", "ca-next.pem", "ca-next.key")
-        )
+        self._ca = os.path.join(directory, "ca.pem")
+        self._key = os.path.join(directory, "ca.key")
+        self._next = os.path.join(directory, "ca-next.pem")
+        self._next_key = os.path.join(directory, "ca-next.key")
 
     def take(self, stage: str, now: datetime.datetime) -> list[str]:
         """Run one stage of the CA rotation (`begin`, `switch` or `finish`), and describe its changes.
@@ -57,22 +60,22 @@ class Rotation:
         return ["the previous CA is no longer trusted"]
 
     def _begin(self, now: datetime.datetime) -> list[str]:
-        found = []
+        changes = []
         if not os.path.exists(self._next):
             if len(self._trusted()) > 1:
                 return []  # the new CA is already signing
-            found.append("a next CA")
-            place = certificate.CertificatePaths(self._next, self._next_key, "", self._key)
+            changes.append("a next CA")
+            paths = certificate.CertificatePaths(self._next, self._next_key, "", self._key)
             # A key without a certificate is left over from an interrupted switch. It is the current CA's key, so do not
             # reuse it.
-            self._do(lambda: certificate.issue(place, self._wanted, now, new_key=True))
+            self._do(lambda: certificate.issue(paths, self._wanted, now, new_key=True))
             if self._check_mode:
-                return [*found, "the next CA is trusted"]
-        following = self._read(self._next)[0]
-        if following not in self._trusted():
-            found.append("the next CA is trusted")
-            self._do(lambda: write_credential(self._ca, certificate.pem_of([*self._trusted(), following]), 0o644))
-        return found
+                return [*changes, "the next CA is trusted"]
+        next_ca = self._read(self._next)[0]
+        if next_ca not in self._trusted():
+            changes.append("the next CA is trusted")
+            self._do(lambda: write_credential(self._ca, certificate.pem_of([*self._trusted(), next_ca]), 0o644))
+        return changes
 
     def _switch(self, trusted: list[t.Any]) -> list[str]:
         if not os.path.exists(self._next):
@@ -82,24 +85,22 @@ class Rotation:
                 "there is no next CA to switch to: make it first, with holdfast_rotate=ca_begin, and give ca.pem to "
                 "all clients"
             )
-        following = self._read(self._next)[0]
-        if following not in trusted:
+        next_ca = self._read(self._next)[0]
+        if next_ca not in trusted:
             raise RaftError(
                 "the next CA is not trusted yet, because it is missing from ca.pem: "
                 "run holdfast_rotate=ca_begin again, and give ca.pem to all clients"
             )
-        self._do(lambda: self._take_over(following, trusted))
+        self._do(lambda: self._take_over(next_ca, trusted))
         return ["the next CA signs from now on"]
 
-    def _take_over(self, following: t.Any, trusted: list[t.Any]) -> None:
-        """Make the new CA `following` the one that signs certificates, by putting it first in ca.pem and its key into
-        ca.key.
+    def _take_over(self, next_ca: t.Any, trusted: list[t.Any]) -> None:
+        """Make `next_ca` the signing CA, by putting it first in ca.pem and its key into ca.key.
 
         Its own files are deleted last, so that an interrupted switch can be repeated.
         """
-        write_credential(
-            self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644
-        )
+        other_cas = [ca for ca in trusted if ca != next_ca]
+        write_credential(self._ca, certificate.pem_of([next_ca, *other_cas]), 0o644)
         _secret_files.copy(self._next_key, self._key)
         os.unlink(self._next)
         os.unlink(self._next_key)

@@ -45,7 +45,7 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
             usage, common_name, pki_certificate.normal_names(list(names)), days, params["renew_before_days"]
         )
 
-    found = [("ca", wanted("ca", params["ca_common_name"]))]
+    specs = [("ca", wanted("ca", params["ca_common_name"]))]
     for server in params["servers"]:
         if not server.get("host") or not server.get("names"):
             raise RaftError(
@@ -57,18 +57,19 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
                 f"a host cannot be called {server['host']}, because that file name is reserved for the CA or a client, "
                 "or is invalid"
             )
-        found.append((str(server["host"]), wanted("server", str(server["host"]), server["names"])))
-    found += [(f"client-{name}", wanted("client", name)) for name in params["clients"]]
-    files = [name for name, _wanted in found]
-    twice = sorted({name for name in files if files.count(name) > 1})
-    if twice:
-        raise RaftError(f"two certificates would be in one file, because they have the same name: {', '.join(twice)}")
-    return found
+        specs.append((str(server["host"]), wanted("server", str(server["host"]), server["names"])))
+    specs += [(f"client-{name}", wanted("client", name)) for name in params["clients"]]
+    files = [name for name, _wanted in specs]
+    duplicates = sorted({name for name in files if files.count(name) > 1})
+    if duplicates:
+        raise RaftError(
+            f"two certificates would be in one file, because they have the same name: {', '.join(duplicates)}"
+        )
+    return specs
 
 
 def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
-    """Create and renew the CA and the certificates for `params`, the options of holdfast_pki, and return the module's
-    result.
+    """Create and renew the CA and the certificates for the options of holdfast_pki, and return its result.
 
     Raises RaftError on failure, and also if new files would be lost with the container of an AWX job. The next job
     could not sign anything without the CA's key.
@@ -86,8 +87,8 @@ def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
 
 def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
     directory = params["path"]
-    asked = certificates(params)
-    _check_passwords(directory, ["ca-next", *(name for name, _spec in asked)])
+    specs = certificates(params)
+    _check_passwords(directory, ["ca-next", *(name for name, _spec in specs)])
     missing = not os.path.isdir(directory)
     if missing and not check_mode:
         os.makedirs(directory, 0o700)
@@ -98,24 +99,30 @@ def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
     if stage:
         if stage == FINISH:
             ca_checks.check_switched(os.path.join(directory, "ca.pem"), params["servers"])
-        found = Rotation(directory, asked[0][1], check_mode).take(stage, now)
-        issued = {"ca.pem": found} if found else {}
-    for name, wanted in asked:
+        _ca_name, ca_spec = specs[0]
+        changes = Rotation(directory, ca_spec, check_mode).take(stage, now)
+        if changes:
+            issued["ca.pem"] = changes
+    for name, wanted in specs:
         file = os.path.join(directory, f"{name}.pem")
         if missing and check_mode:
             issued[f"{name}.pem"] = ["no certificate"]
             continue
-        ca = () if wanted.usage == "ca" else (os.path.join(directory, "ca.pem"), os.path.join(directory, "ca.key"))
-        place = pki_certificate.CertificatePaths(file, os.path.join(directory, f"{name}.key"), *(ca or ("", "")))
+        ca_cert = ca_key = ""
+        if wanted.usage != "ca":
+            ca_cert = os.path.join(directory, "ca.pem")
+            ca_key = os.path.join(directory, "ca.key")
+        paths = pki_certificate.CertificatePaths(file, os.path.join(directory, f"{name}.key"), ca_cert, ca_key)
         new_key = params["new_keys"] and wanted.usage != "ca"
-        reasons, before, after = pki_certificate.keep(place, wanted, now, check_mode, new_key)
+        reasons, before, after = pki_certificate.keep(paths, wanted, now, check_mode, new_key)
         kept = set(reasons) <= {pki_certificate.KEY_MODE} and wanted.usage != "ca"
-        if kept and (reason := _outdated(place, wanted, params["older_than"], now)):
+        if kept and (reason := _outdated(paths, wanted, params["older_than"], now)):
             end = now + datetime.timedelta(days=wanted.valid_days)
-            reasons, after = [*reasons, reason], {**after, "not_after": f"{end:%Y-%m-%dT%H:%M:%SZ}"}
+            reasons = [*reasons, reason]
+            after = {**after, "not_after": f"{end:%Y-%m-%dT%H:%M:%SZ}"}
             if not check_mode:
-                pki_certificate.issue(place, wanted, now, new_key)
-                after = pki_certificate.inspect(place, wanted, now).shown
+                pki_certificate.issue(paths, wanted, now, new_key)
+                after = pki_certificate.inspect(paths, wanted, now).description
         if reasons:
             issued.setdefault(f"{name}.pem", []).extend(reasons)
             diff.append({"before_header": file, "after_header": file, "before": before, "after": after})
@@ -131,7 +138,7 @@ def _check_passwords(directory: str, names: t.Iterable[str]) -> None:
 
 
 def _outdated(
-    place: pki_certificate.CertificatePaths,
+    paths: pki_certificate.CertificatePaths,
     wanted: pki_certificate.CertificateSpec,
     days: int | None,
     now: datetime.datetime,
@@ -140,14 +147,18 @@ def _outdated(
 
     It should if it is at least `days` old, or if its lifetime differs from that in `wanted`.
     """
-    certificate = pki_certificate.load_certificate(place.cert)
+    certificate = pki_certificate.load_certificate(paths.cert)
     if days is None or certificate is None:
         return ""
-    begin, end = x509.not_before(certificate), x509.not_after(certificate)
+    begin = x509.not_before(certificate)
+    end = x509.not_after(certificate)
     if now - begin >= datetime.timedelta(days=days):
         return f"made {(now - begin).days} days ago"
     # Whole days are compared, because a certificate is backdated by a few minutes.
-    return f"valid for {(end - begin).days} days" if (end - begin).days != wanted.valid_days else ""
+    valid_days = (end - begin).days
+    if valid_days != wanted.valid_days:
+        return f"valid for {valid_days} days"
+    return ""
 
 
 def due(options: dict[str, t.Any]) -> dict[str, list[str]]:
@@ -159,8 +170,11 @@ def due(options: dict[str, t.Any]) -> dict[str, list[str]]:
     if checked.error_messages:
         raise RaftError(f"pki: {'; '.join(checked.error_messages)}")
     issued: dict[str, list[str]] = keep(checked.validated_parameters, check_mode=True)["issued"]
-    only_mode = [pki_certificate.KEY_MODE]
-    return {
-        f"{os.path.splitext(name)[0]}.key" if reasons == only_mode else name: reasons
-        for name, reasons in issued.items()
-    }
+    reasons_by_file = {}
+    for name, reasons in issued.items():
+        if reasons == [pki_certificate.KEY_MODE]:
+            stem = os.path.splitext(name)[0]
+            reasons_by_file[f"{stem}.key"] = reasons
+        else:
+            reasons_by_file[name] = reasons
+    return reasons_by_file

@@ -52,10 +52,10 @@ def load_all(pem: bytes) -> list[x509.Certificate]:
     """Return all certificates in PEM data. Raises ValueError if there are none, or if one cannot be parsed."""
     if hasattr(x509, "load_pem_x509_certificates"):
         return x509.load_pem_x509_certificates(pem)
-    found = re.findall(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL)
-    if not found:
+    blocks = re.findall(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL)
+    if not blocks:
         raise ValueError("no certificate")
-    return [x509.load_pem_x509_certificate(part) for part in found]
+    return [x509.load_pem_x509_certificate(part) for part in blocks]
 
 
 def not_before(certificate: x509.Certificate) -> datetime.datetime:
@@ -77,14 +77,15 @@ def crl_period(pem: bytes) -> tuple[datetime.datetime, datetime.datetime]:
 
 def common_name(certificate: x509.Certificate) -> str:
     """Return the common name of a certificate's subject, or "" if it has none."""
-    return next((str(part.value) for part in certificate.subject.get_attributes_for_oid(x509.OID_COMMON_NAME)), "")
+    attributes = certificate.subject.get_attributes_for_oid(x509.OID_COMMON_NAME)
+    return str(attributes[0].value) if attributes else ""
 
 
 def _moment(certificate: x509.Certificate | x509.CertificateRevocationList, name: str) -> datetime.datetime:
-    found = getattr(certificate, f"{name}_utc", None) or getattr(certificate, name).replace(
-        tzinfo=datetime.timezone.utc
-    )
-    return t.cast(datetime.datetime, found)
+    moment = getattr(certificate, f"{name}_utc", None)
+    if moment is None:
+        moment = getattr(certificate, name).replace(tzinfo=datetime.timezone.utc)
+    return t.cast(datetime.datetime, moment)
 
 
 def issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
