@@ -25,18 +25,22 @@ def url(address: t.Any, port: int = DEFAULT_PORT, keep: bool = True) -> str:
     parts = urlsplit(f"//{_bracketed(rest, bool(scheme))}")
     host = parts.hostname or ""
     try:
-        port = (parts.port if keep else None) or int(port)
+        explicit_port = parts.port if keep else None
+        port = explicit_port or int(port)
     except ValueError:
         return str(address)  # the server rejects it later
-    return f"{scheme or 'https'}://{f'[{host}]' if ':' in host else host}:{port}{parts.path.rstrip('/')}"
+    if ":" in host:
+        host = f"[{host}]"
+    scheme = scheme or "https"
+    path = parts.path.rstrip("/")
+    return f"{scheme}://{host}:{port}{path}"
 
 
 def listener(address: t.Any, port: int | None = None) -> str:
-    """Return the default listen address for a server that is reached at `address`: the wildcard address of the same IP
-    family.
-    """
-    host, found = endpoint(url(address))
-    return f"{'[::]' if ':' in host else '0.0.0.0'}:{port or found}"
+    """Return the default listen address for a server at `address`: the wildcard address of the same IP family."""
+    host, api_port = endpoint(url(address))
+    wildcard = "[::]" if ":" in host else "0.0.0.0"
+    return f"{wildcard}:{port or api_port}"
 
 
 def _bracketed(text: str, has_scheme: bool) -> str:
@@ -78,14 +82,15 @@ def endpoint(address: str, port: int = DEFAULT_PORT) -> Endpoint:
         return host, port
 
 
-def overlap(one: Endpoint, other: Endpoint) -> bool:
+def overlap(first: Endpoint, second: Endpoint) -> bool:
     """Return whether two listen addresses would conflict on one machine."""
-    if one[1] != other[1]:
+    if first[1] != second[1]:
         return False
-    hosts = {one[0], other[0]}
-    return (
-        len(hosts) == 1 or bool(hosts & {"", "::"}) or ("0.0.0.0" in hosts and not any(":" in host for host in hosts))
-    )
+    hosts = {first[0], second[0]}
+    if len(hosts) == 1 or "" in hosts or "::" in hosts:
+        return True
+    has_ipv6 = any(":" in host for host in hosts)
+    return "0.0.0.0" in hosts and not has_ipv6
 
 
 def infer_api_addresses(
@@ -98,47 +103,71 @@ def infer_api_addresses(
     An unknown address is taken from an entry of `urls` on the same host. Failing that, the member is assumed to use the
     same API port as all the others, or the same offset from its cluster port. Members that remain unknown are left out.
     """
-    found = {name: api for name, (api, _cluster) in members.items() if api}
-    taken = {endpoint(api) for api in found.values()}
-    free = [address for address in urls if endpoint(address) not in taken]
-    lost = {name: endpoint(cluster) for name, (api, cluster) in members.items() if not api}
-    hosts = {
-        host: {host} | ips(host)
-        for host in {endpoint(address)[0] for address in free} | {host for host, _port in lost.values()}
-    }
-    distances = {_port_offset(members[name][1], api) for name, api in found.items()}
-    usual = distances.pop() if len(distances) == 1 else 1
-    for exactly in (True, False):  # Match by the usual port offset first, because several members may share a machine.
-        for name, (host, port) in lost.items():
-            there = [address for address in free if hosts[host] & hosts[endpoint(address)[0]]]
-            there = [address for address in there if endpoint(address)[1] + usual == port] if exactly else there
-            rivals = [other for other, (at, _port) in lost.items() if other not in found and hosts[at] & hosts[host]]
-            if name not in found and len(there) == 1 and (exactly or len(rivals) == 1):
-                found[name] = there[0]
-                free.remove(there[0])
-    schemes, ports = (
-        {address.split("://")[0] for address in found.values()},
-        {endpoint(address)[1] for address in found.values()},
-    )
-    distances = {_port_offset(members[name][1], address) for name, address in found.items()}
-    if len(schemes) == 1 and (len(ports) == 1 or len(distances) == 1):
-        taken = {endpoint(address) for address in found.values()}
-        for name, (_host, port) in lost.items():
-            guess = url(
-                f"{min(schemes)}://{members[name][1]}",
-                min(ports) if len(ports) == 1 else port - min(distances),
-                keep=False,
-            )
-            if name not in found and endpoint(guess) not in taken:
-                found[name] = guess
-    return found
+    addresses = {name: api for name, (api, _cluster) in members.items() if api}
+    addresses.update(_match_by_host(members, addresses, urls, ips))
+    addresses.update(_guess_by_port(members, addresses))
+    return addresses
+
+
+def _match_by_host(
+    members: t.Mapping[str, tuple[str, str]],
+    known: t.Mapping[str, str],
+    urls: t.Iterable[str],
+    ips: t.Callable[[str], set[str]],
+) -> dict[str, str]:
+    """Map each member without a `known` API address to the entry of `urls` on its host, if that is unambiguous."""
+    taken = {endpoint(api) for api in known.values()}
+    free_urls = [address for address in urls if endpoint(address) not in taken]
+    unmatched = {name: endpoint(cluster) for name, (_api, cluster) in members.items() if name not in known}
+    hosts = {endpoint(address)[0] for address in free_urls}
+    hosts.update(host for host, _port in unmatched.values())
+    aliases = {host: {host} | ips(host) for host in hosts}
+    offsets = {_port_offset(members[name][1], api) for name, api in known.items()}
+    usual_offset = offsets.pop() if len(offsets) == 1 else 1
+
+    matches = {}
+    # Match by the usual port offset first, because several members may share a machine.
+    for by_offset in (True, False):
+        for name, (host, port) in list(unmatched.items()):
+            candidates = [address for address in free_urls if aliases[host] & aliases[endpoint(address)[0]]]
+            if by_offset:
+                candidates = [address for address in candidates if endpoint(address)[1] + usual_offset == port]
+            on_same_machine = [peer for peer, _port in unmatched.values() if aliases[peer] & aliases[host]]
+            if len(candidates) == 1 and (by_offset or len(on_same_machine) == 1):
+                matches[name] = candidates[0]
+                free_urls.remove(candidates[0])
+                del unmatched[name]
+    return matches
+
+
+def _guess_by_port(members: t.Mapping[str, tuple[str, str]], known: t.Mapping[str, str]) -> dict[str, str]:
+    """Guess the other members' API addresses, if all `known` ones share a scheme, and a port or a port offset."""
+    schemes = {address.split("://")[0] for address in known.values()}
+    taken = {endpoint(address) for address in known.values()}
+    ports = {port for _host, port in taken}
+    offsets = {_port_offset(members[name][1], address) for name, address in known.items()}
+    if len(schemes) != 1 or (len(ports) != 1 and len(offsets) != 1):
+        return {}
+
+    guesses = {}
+    for name, (_api, cluster) in members.items():
+        if name in known:
+            continue
+        if len(ports) == 1:
+            port = min(ports)
+        else:
+            port = endpoint(cluster)[1] - min(offsets)
+        guess = url(f"{min(schemes)}://{cluster}", port, keep=False)
+        if endpoint(guess) not in taken:
+            guesses[name] = guess
+    return guesses
 
 
 def shared_addresses(addresses: t.Iterable[str]) -> set[str]:
     """Return the API addresses that several members report, such as that of their load balancer."""
-    given = [address for address in addresses if address]
-    endpoints = [endpoint(address) for address in given]
-    return {address for address in given if endpoints.count(endpoint(address)) > 1}
+    reported = [address for address in addresses if address]
+    endpoints = [endpoint(address) for address in reported]
+    return {address for address in reported if endpoints.count(endpoint(address)) > 1}
 
 
 def own_api_addresses(
@@ -151,12 +180,18 @@ def own_api_addresses(
     """
     shared = shared_addresses(api for api, _cluster in members.values())
     balancers = {endpoint(address) for address in shared}
-    own = {name: ("" if api in shared else api, cluster) for name, (api, cluster) in members.items()}
-    found = infer_api_addresses(own, [address for address in urls if endpoint(address) not in balancers], ips)
+    without_shared = dict(members)
+    for name, (api, cluster) in members.items():
+        if api in shared:
+            without_shared[name] = ("", cluster)
+    direct_urls = [address for address in urls if endpoint(address) not in balancers]
+    addresses = infer_api_addresses(without_shared, direct_urls, ips)
     for name, (_api, cluster) in members.items():
-        if shared and name not in found:
-            found[name] = url(f"{min(shared).partition('://')[0]}://{cluster}", endpoint(cluster)[1] - 1, keep=False)
-    return found
+        if shared and name not in addresses:
+            scheme = min(shared).partition("://")[0]
+            _host, cluster_port = endpoint(cluster)
+            addresses[name] = url(f"{scheme}://{cluster}", cluster_port - 1, keep=False)
+    return addresses
 
 
 def _port_offset(cluster: str, api: str) -> int:

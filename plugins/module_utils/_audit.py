@@ -49,40 +49,41 @@ class Device:
     declare: bool = True
 
     @classmethod
-    def of(cls, given: t.Any) -> Device:
+    def of(cls, fields: t.Any) -> Device:
         """Parse a device from a dictionary. Raises RaftError, whose message contains no value except the type."""
-        if not isinstance(given, dict) or not isinstance(given.get("type"), str) or not given["type"]:
+        if not isinstance(fields, dict) or not isinstance(fields.get("type"), str) or not fields["type"]:
             raise RaftError(
                 "an audit device is a dictionary with a type, such as {type: file, options: {file_path: "
                 "/var/log/vault-audit/requests.log}}"
             )
-        kind, options = given["type"], given.get("options") or {}
-        unknown = sorted(str(key) for key in given if key not in SPEC)
+        kind = fields["type"]
+        options = fields.get("options") or {}
+        unknown = sorted(str(key) for key in fields if key not in SPEC)
         if unknown:
             raise RaftError(
                 f"the audit device {kind} has no key {', '.join(unknown)}: device settings belong under options"
             )
-        if not isinstance(options, dict) or any(
-            isinstance(value, (dict, list)) or value is None for value in options.values()
-        ):
+        if not _are_scalars(options):
             raise RaftError(f"the options of the audit device {kind} must be a dictionary of strings")
         if isinstance(options.get("mode"), int):
             raise RaftError(
                 f"the mode of the audit device {kind} must be a string, such as '0640': without quotes, YAML reads it "
                 "as a different number"
             )
-        texts = {
-            str(name): str(value).lower() if isinstance(value, bool) else str(value) for name, value in options.items()
-        }
-        path = str(given.get("path") or kind).strip("/")
-        if not isinstance(given.get("declare", True), bool):
+        texts = {}
+        for name, value in options.items():
+            texts[str(name)] = str(value).lower() if isinstance(value, bool) else str(value)
+        path = str(fields.get("path") or kind).strip("/")
+        if not isinstance(fields.get("declare", True), bool):
             raise RaftError(f"declare must be true or false in the audit device {kind}")
-        return cls(kind, path, str(given.get("description") or ""), texts, given.get("declare", True))
+        return cls(kind, path, str(fields.get("description") or ""), texts, fields.get("declare", True))
 
     @classmethod
-    def listed(cls, path: str, known: t.Mapping[str, t.Any]) -> Device:
+    def listed(cls, path: str, listing: t.Mapping[str, t.Any]) -> Device:
         """Return the device that sys/audit lists at `path`."""
-        return cls(known["type"], path.strip("/"), known.get("description") or "", dict(known.get("options") or {}))
+        return cls(
+            listing["type"], path.strip("/"), listing.get("description") or "", dict(listing.get("options") or {})
+        )
 
     @property
     def file(self) -> str:
@@ -93,42 +94,48 @@ class Device:
     @property
     def directory(self) -> str:
         """Return the directory of the device's log file, or "" if it does not write to a regular file."""
-        return os.path.dirname(self.file) if self.file.startswith("/") and not self.file.startswith("/dev/") else ""
+        if not self.file.startswith("/") or self.file.startswith("/dev/"):
+            return ""
+        return os.path.dirname(self.file)
 
     def request(self) -> dict[str, t.Any]:
         """Return the body of the request that enables the device."""
         return {"type": self.type, "description": self.description, "options": self.options}
 
-    def is_like(self, known: t.Mapping[str, t.Any]) -> bool:
-        """Return whether `known`, a device from sys/audit, has this device's type and all of its options."""
-        there = {str(name): str(value) for name, value in (known.get("options") or {}).items()}
-        return known.get("type") == self.type and self.options.items() <= there.items()
+    def is_like(self, listing: t.Mapping[str, t.Any]) -> bool:
+        """Return whether `listing`, a device from sys/audit, has this device's type and all of its options."""
+        enabled_options = {str(name): str(value) for name, value in (listing.get("options") or {}).items()}
+        return listing.get("type") == self.type and self.options.items() <= enabled_options.items()
 
-    def is_same(self, known: t.Mapping[str, t.Any]) -> bool:
-        """Return whether this device's block describes `known`, a device from sys/audit, in every detail."""
-        return Device.listed(self.path, known).request() == self.request() and not known.get("local")
+    def is_same(self, listing: t.Mapping[str, t.Any]) -> bool:
+        """Return whether this device's block describes `listing`, a device from sys/audit, in every detail."""
+        return Device.listed(self.path, listing).request() == self.request() and not listing.get("local")
 
     def overlapping(self, paths: t.Iterable[str]) -> str:
         """Return the first of `paths` that is above or below this device's path, or "". Each ends with a slash."""
-        own = f"{self.path}/"
-        return next((path for path in paths if path != own and (path.startswith(own) or own.startswith(path))), "")
+        own_path = f"{self.path}/"
+        for path in paths:
+            if path != own_path and (path.startswith(own_path) or own_path.startswith(path)):
+                return path
+        return ""
 
 
-def devices_in(given: t.Any) -> list[Device]:
+def devices_in(entries: t.Any) -> list[Device]:
     """Parse a list of devices. Raises RaftError for invalid input."""
-    if not isinstance(given, list):
+    if not isinstance(entries, list):
         raise RaftError("holdfast_audit must be a list of dictionaries")
-    found = [Device.of(device) for device in given]
-    twice = sorted({device.path for device in found if [other.path for other in found].count(device.path) > 1})
-    if twice:
-        raise RaftError(f"two audit devices have the path {twice[0]}: give each its own")
-    for device in found:
+    devices = [Device.of(device) for device in entries]
+    paths = [device.path for device in devices]
+    duplicates = sorted({path for path in paths if paths.count(path) > 1})
+    if duplicates:
+        raise RaftError(f"two audit devices have the path {duplicates[0]}: give each its own")
+    for device in devices:
         if re.search(r"[\s%\"'\\]", device.directory):
             raise RaftError(
                 f"the file of the audit device {device.path} has a character that is special to systemd (whitespace, "
                 "%, a quote or a backslash): choose another name"
             )
-    return found
+    return devices
 
 
 def masked(table: Table) -> dict[str, dict[str, t.Any]]:
@@ -136,34 +143,38 @@ def masked(table: Table) -> dict[str, dict[str, t.Any]]:
 
     They can still be compared.
     """
-    found = {}
-    for path, known in table.items():
-        device = Device.listed(path, known)
-        options = {
-            name: value if name in PUBLIC else hashlib.sha256(value.encode()).hexdigest()
-            for name, value in device.options.items()
-        }
-        found[path] = {**device.request(), "options": options, "local": bool(known.get("local"))}
-    return found
+    devices = {}
+    for path, listing in table.items():
+        device = Device.listed(path, listing)
+        options = dict(device.options)
+        for name, value in device.options.items():
+            if name not in PUBLIC:
+                options[name] = hashlib.sha256(value.encode()).hexdigest()
+        devices[path] = {**device.request(), "options": options, "local": bool(listing.get("local"))}
+    return devices
 
 
-def entry(path: str, known: t.Mapping[str, t.Any], declare: bool = True) -> str:
+def entry(path: str, listing: t.Mapping[str, t.Any], declare: bool = True) -> str:
     """Return the entry of holdfast_audit for a device from sys/audit, without the values that may be secrets."""
-    device = Device.listed(path, known)
-    options = ", ".join(
-        f"{name}: {value!r}" if name in PUBLIC else f"{name}: …" for name, value in sorted(device.options.items())
-    )
+    device = Device.listed(path, listing)
+    options = []
+    for name, value in sorted(device.options.items()):
+        text = repr(value) if name in PUBLIC else "…"
+        options.append(f"{name}: {text}")
     parts = [f"type: {device.type}", f"path: {device.path}"]
-    parts += [f"description: {device.description!r}"] if device.description else []
-    parts += [f"options: {{{options}}}", *([] if declare else ["declare: false"])]
-    return f"{{{', '.join(parts)}}}"
+    if device.description:
+        parts.append(f"description: {device.description!r}")
+    parts.append("options: {" + ", ".join(options) + "}")
+    if not declare:
+        parts.append("declare: false")
+    return "{" + ", ".join(parts) + "}"
 
 
 def check_unchanged(wanted: t.Sequence[Device], enabled: Table) -> None:
     """Refuse a change to an audit device that was enabled through the API."""
     for device in wanted:
-        known = enabled.get(f"{device.path}/")
-        if known is not None and not device.is_like(known):
+        listing = enabled.get(f"{device.path}/")
+        if listing is not None and not device.is_like(listing):
             raise RaftError(
                 f"there is an audit device {device.path}/ with another type or other options, and an enabled device "
                 "cannot be changed. Disable it first, or give the new one another path. Nothing was changed"
@@ -172,7 +183,8 @@ def check_unchanged(wanted: t.Sequence[Device], enabled: Table) -> None:
 
 def openbao_error(device: Device) -> str:
     """Return why OpenBao cannot set up a device, or "". It finds that out only when it becomes the leader."""
-    name, options = f"the audit device {device.path}/", device.options
+    name = f"the audit device {device.path}/"
+    options = device.options
     if not device.path:
         return f"the path of the audit device {device.type} must have more than slashes"
     if device.type not in OPENBAO_TYPES:
@@ -189,14 +201,21 @@ def openbao_error(device: Device) -> str:
     return ""
 
 
+def _are_scalars(options: object) -> bool:
+    if not isinstance(options, dict):
+        return False
+    return not any(value is None or isinstance(value, (dict, list)) for value in options.values())
+
+
 def _are_headers(text: str) -> bool:
     try:
-        return all(
-            isinstance(values, list) and all(isinstance(value, str) for value in values)
-            for values in json.loads(text).values()
-        )
+        header_values = json.loads(text).values()
     except (ValueError, AttributeError):
         return False
+    for values in header_values:
+        if not isinstance(values, list) or not all(isinstance(value, str) for value in values):
+            return False
+    return True
 
 
 def clash(device: Device, enabled: Table, declared: t.Collection[str]) -> str:
@@ -210,17 +229,17 @@ def clash(device: Device, enabled: Table, declared: t.Collection[str]) -> str:
             f"the path of the audit device {path} overlaps with that of the enabled device {other}. Give it another "
             "path in holdfast_audit"
         )
-    known = enabled.get(path)
-    if known is None or (path in declared and device.is_same(known)):
+    listing = enabled.get(path)
+    if listing is None or (path in declared and device.is_same(listing)):
         return ""
     if path in declared:
         return (
             f"there is an audit device {path} with another type or other options or description, and an enabled device "
             "cannot be changed. Give the new one another path in holdfast_audit, or keep the entry "
-            f"{entry(path, known)}"
+            f"{entry(path, listing)}"
         )
     return (
         f"the audit device {path} was enabled through the API, and OpenBao cannot become the leader if its "
         "configuration declares it too. To keep that device, change its entry in holdfast_audit to "
-        f"{entry(path, known, declare=False)}"
+        f"{entry(path, listing, declare=False)}"
     )

@@ -26,7 +26,8 @@ def seconds(value: t.Any) -> float:
     if not parts or "".join(number + unit for number, unit in parts) != text.lstrip("+-"):
         raise RaftError(f"{text!r} is not a duration; examples are 30, 10s, 1h30m")
     try:
-        return sum(float(number) * UNITS[unit] for number, unit in parts) * (-1 if text.startswith("-") else 1)
+        total = sum(float(number) * UNITS[unit] for number, unit in parts)
+        return -total if text.startswith("-") else total
     except ValueError:
         raise RaftError(f"{text!r} is not a duration; examples are 30, 10s, 1h30m") from None
 
@@ -36,7 +37,13 @@ def unix_time(value: object) -> float | None:
     match = RFC_3339.fullmatch(value) if isinstance(value, str) else None
     if not match:
         return None
-    if int(match[1]) < 1970 or not 1 <= int(match[2]) <= 12:
+    year, month, day, hour, minute, second = map(int, match.groups()[:6])
+    fraction, sign, offset_hours, offset_minutes = match.groups()[6:]
+    if year < 1970 or not 1 <= month <= 12:
         return 0.0
-    offset = int(f"{match[8]}1") * (int(match[9]) * 3600 + int(match[10]) * 60) if match[8] else 0
-    return calendar.timegm(tuple(map(int, match.groups()[:6]))) + float(match[7] or 0) - offset
+    offset = 0
+    if sign:
+        offset = int(offset_hours) * 3600 + int(offset_minutes) * 60
+    if sign == "-":
+        offset = -offset
+    return calendar.timegm((year, month, day, hour, minute, second)) + float(fraction or 0) - offset

@@ -12,6 +12,7 @@ from __future__ import annotations
 import os
 import re
 import tempfile
+import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _installed
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
@@ -34,31 +35,31 @@ def is_mounted(path: str, table: str) -> bool:
 
     `table` is the content of `/proc/self/mountinfo`.
     """
-    place = os.path.realpath(os.path.expanduser(path))
-    for directories, persists in (
-        ([JOB, *map(os.environ.get, EPHEMERAL_SIGNS)], False),
-        (os.environ.get(PERSISTENT, "").split(os.pathsep), True),
-        (["/tmp", "/var/tmp", tempfile.gettempdir()], False),
-    ):
-        if any(_below(place, os.path.realpath(directory)) for directory in directories if directory):
-            return persists
-    found, mount = ("", "", ""), "/"
+    real_path = os.path.realpath(os.path.expanduser(path))
+    if _below_any(real_path, [JOB, *map(os.environ.get, EPHEMERAL_SIGNS)]):
+        return False
+    if _below_any(real_path, os.environ.get(PERSISTENT, "").split(os.pathsep)):
+        return True
+    if _below_any(real_path, ["/tmp", "/var/tmp", tempfile.gettempdir()]):
+        return False
+
+    mount_point = "/"
+    source = file_system = ""
     for line in table.splitlines():
         before, _dash, after = line.partition(" - ")
         fields = before.split()
         if len(fields) < 5 or not after:
             continue
         point = re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), fields[4])
-        if _below(place, point) and len(point) >= len(mount):  # the later of two mounts on one path wins
-            found, mount = (point, fields[3], after.split()[0]), point
-    point, source, kind = found
-    return point not in ("", "/") and kind not in IN_MEMORY and "kubernetes.io~empty-dir" not in source
+        if _below(real_path, point) and len(point) >= len(mount_point):  # the later of two mounts on one path wins
+            mount_point = point
+            source = fields[3]
+            file_system = after.split()[0]
+    return mount_point != "/" and file_system not in IN_MEMORY and "kubernetes.io~empty-dir" not in source
 
 
 def is_ephemeral(path: str) -> bool:
-    """Return whether `path` is on no persistent mount, and so would be lost when the container of an AWX job is
-    discarded.
-    """
+    """Return whether `path` is on no persistent mount, and so would be lost with the container of an AWX job."""
     try:
         with open("/proc/self/mountinfo", encoding="utf-8", errors="surrogateescape") as stream:
             return not is_mounted(path, stream.read())
@@ -66,37 +67,40 @@ def is_ephemeral(path: str) -> bool:
         return not is_mounted(path, "")
 
 
-def fault(path: str, way_out: str = "") -> str:
-    """Return an error message if this runs in the container of an AWX job and `path` would be lost with it, or ""
-    otherwise.
+def fault(path: str, alternative: str = "") -> str:
+    """Return an error message if this runs in the container of an AWX job and `path` would be lost with it, or "".
 
-    `way_out` is advice for the message: an alternative to mounting the path.
+    `alternative` is advice for the message: an alternative to mounting the path.
     """
     if not in_execution_environment() or not is_ephemeral(path):
         return ""
-    other = f"{way_out}, or " if way_out else ""
+    advice = f"{alternative}, or " if alternative else ""
     return (
-        f"{path} would be written inside an execution environment, which is thrown away after the job: {other}name a "
+        f"{path} would be written inside an execution environment, which is thrown away after the job: {advice}name a "
         "path that is mounted into it (in the playbooks: holdfast_home, or the variable for this path). If this path "
         "is persistent anyway, set allow_ephemeral (in the playbooks: holdfast_persistent_paths, or "
         "holdfast_allow_ephemeral for a throw-away cluster)"
     )
 
 
-def write_error(path: str, allow_ephemeral: bool, way_out: str = "") -> str:
+def write_error(path: str, allow_ephemeral: bool, alternative: str = "") -> str:
     """Return an error message if `path` would be lost with an AWX job or with the update of a collection, or "".
 
     `allow_ephemeral` accepts only the loss with the job.
     """
-    if job_error := fault(path, way_out):
+    if job_error := fault(path, alternative):
         return "" if allow_ephemeral else job_error
     return _installed.write_error(path)
 
 
-def check(path: str, allow_ephemeral: bool, way_out: str = "") -> None:
+def check(path: str, allow_ephemeral: bool, alternative: str = "") -> None:
     """Raise KeyStoreError if an irreplaceable file must not be written to `path`. See `write_error`."""
-    if error := write_error(path, allow_ephemeral, way_out):
+    if error := write_error(path, allow_ephemeral, alternative):
         raise KeyStoreError(error)
+
+
+def _below_any(path: str, directories: t.Iterable[str | None]) -> bool:
+    return any(_below(path, os.path.realpath(directory)) for directory in directories if directory)
 
 
 def _below(path: str, directory: str) -> bool:

@@ -36,8 +36,9 @@ class MissingLibrary(RaftError):
 
 
 class Unreachable(RaftError):
-    """A request got no response: the connection was refused or timed out, or name resolution or the TLS handshake
-    failed.
+    """A request got no response.
+
+    The connection was refused or timed out, or name resolution or the TLS handshake failed.
     """
 
 

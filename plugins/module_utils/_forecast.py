@@ -41,7 +41,9 @@ class Forecast:
     @classmethod
     def of(cls, module: AnsibleModule) -> Forecast:
         """Return the forecast that the action plugin has passed. It is empty outside check mode."""
-        values = (module.check_mode and module.params.get("forecast")) or {}
+        if not module.check_mode:
+            return cls()
+        values = module.params.get("forecast") or {}
         return cls(**{field.name: values.get(field.name, ()) for field in dataclasses.fields(cls)})
 
     def explains(self, node: Node) -> bool:
@@ -114,13 +116,19 @@ def prepare(module: AnsibleModule) -> list[str]:
 
     In that case, change the module's options so that it neither waits nor reads files that do not exist yet.
     """
-    forecast, params = Forecast.of(module), module.params
+    forecast = Forecast.of(module)
+    params = module.params
     if not (forecast.started or forecast.opened) or not params["url"] or params["timeout"] <= 0:
         return []
     urls = [params["url"]] if isinstance(params["url"], str) else list(params["url"])
     if is_among(urls[0], forecast.empty):
         _omit_missing(params, JOINER_FILES)
-    urls += params.get("cluster_url") or params.get("peers") or filter(None, [params.get("leader_api_addr")])
+    if params.get("cluster_url"):
+        urls += params["cluster_url"]
+    elif params.get("peers"):
+        urls += params["peers"]
+    elif params.get("leader_api_addr"):
+        urls.append(params["leader_api_addr"])
     nodes = probe_nodes(urls, Settings(timeout=params["timeout"], use_proxy=params["use_proxy"]))
     is_serving = any(node.untrusted or (node.initialized and not node.sealed) for node in nodes)
     if is_serving or not any(map(forecast.explains, nodes)):

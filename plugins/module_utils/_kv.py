@@ -19,7 +19,8 @@ ENGINES = ("kv", "generic")
 TYPES = (*ENGINES, "cubbyhole")  # A cubbyhole works like version 1, but each token has its own.
 # In the error of a mount that is upgrading, or that waits for its primary to do so.
 UPGRADING = "from non-versioned to versioned data"
-UPGRADE_WAIT_S, PAUSE_S = 60.0, 0.1
+UPGRADE_WAIT_S = 60.0
+PAUSE_S = 0.1
 CLOCK_TOLERANCE_S = 2  # A server reports its time in whole seconds.
 
 
@@ -27,7 +28,8 @@ def version(mount: t.Mapping[str, t.Any]) -> int:
     """Return the version of a KV mount or a cubbyhole, or 0 for any other type."""
     if mount.get("type") not in TYPES:
         return 0
-    return 2 if str((mount.get("options") or {}).get("version")) == "2" else 1
+    options = mount.get("options") or {}
+    return 2 if str(options.get("version")) == "2" else 1
 
 
 def quoted(path: str) -> str:
@@ -53,7 +55,8 @@ def retry(send: t.Callable[[], T], timeout: float = UPGRADE_WAIT_S, statuses: t.
         try:
             return send()
         except ApiError as exc:
-            if not (is_upgrading(exc) or exc.status in statuses) or time.monotonic() >= deadline:
+            is_temporary = is_upgrading(exc) or exc.status in statuses
+            if not is_temporary or time.monotonic() >= deadline:
                 raise
         time.sleep(PAUSE_S)
 

@@ -24,10 +24,8 @@ def tidy(params: t.MutableMapping[str, t.Any]) -> None:
             continue
         params[name] = [_tidied(element) for element in value]
         if "" in params[name] and name not in ALLOW_EMPTY_ELEMENTS:
-            raise RaftError(
-                f"a {name[:-1] if name.endswith('s') else name} in {name} is empty: check that list option for a stray "
-                "comma"
-            )
+            singular = name[:-1] if name.endswith("s") else name
+            raise RaftError(f"a {singular} in {name} is empty: check that list option for a stray comma")
 
 
 def _tidied(element: t.Any) -> t.Any:

@@ -118,12 +118,15 @@ def authentication(namespaced: bool = False) -> Spec:
     Only `namespaced` modules read the namespace from the environment, because the others fail outside the root
     namespace.
     """
-    return {
+    spec: Spec = {
         "token": {"type": "str", "no_log": True, "fallback": env("TOKEN")},
         "token_file": {"type": "path", "no_log": False},
         "token_command": {"type": "list", "elements": "str", "no_log": False},
-        "namespace": {"type": "str", **({"fallback": env("NAMESPACE")} if namespaced else {})},
+        "namespace": {"type": "str"},
     }
+    if namespaced:
+        spec["namespace"]["fallback"] = env("NAMESPACE")
+    return spec
 
 
 def waiting(timeout: int = 60) -> Spec:
@@ -154,28 +157,32 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
         raise RaftError(
             "client_key was given without client_cert: give both, or a client_cert that has the key in the same file"
         )
-    token, source, found = params.get("token"), "", None
+    token = params.get("token")
+    source = ""
+    content = None
     if params.get("token_command"):  # command and file override the token, which may be from the environment
-        source, found = params["token_command"][0], from_command(params["token_command"])
+        source = params["token_command"][0]
+        content = from_command(params["token_command"])
     elif params.get("token_file") and (needs_token or os.path.exists(params["token_file"])):
         source = params["token_file"]
         try:
-            found = from_file(source)
+            content = from_file(source)
         except KeyStoreError as exc:
             raise KeyStoreError(
                 f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
                 missing="token",
             ) from exc
     if source:
-        token = token_in(found)
+        token = token_in(content)
         if not token and needs_token:
             raise KeyStoreError(
-                f"{source} {describe_missing(found, 'token')}: expected a single word, or JSON with root_token",
+                f"{source} {describe_missing(content, 'token')}: expected a single word, or JSON with root_token",
                 missing="token",
             )
     if token:
         token = word(token, "token")
         mask(module, [token])
+    urls = [params["url"]] if isinstance(params["url"], str) else params["url"]
     return Settings(
         token=token,
         ca_cert=params["ca_cert"],
@@ -187,7 +194,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
         namespace=word(params.get("namespace"), "namespace"),
         timeout=params["timeout"],
         use_proxy=params["use_proxy"],
-        user_urls=(*([params["url"]] if isinstance(params["url"], str) else params["url"]), *extra_urls),
+        user_urls=(*urls, *extra_urls),
         deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
     )
 
@@ -201,11 +208,11 @@ def token_source(module: AnsibleModule) -> str:
         return f"; {TOKEN_USED} in {params['token_file']}"
     if not params.get("token"):
         return ""
-    name = next((name for name in env("TOKEN")[1] if os.environ.get(name) == params["token"]), "")
-    return (
-        f"; {TOKEN_USED} of "
-        f"{f'the environment variable {name}' if name else 'the option token (in the playbooks: holdfast_token)'}"
-    )
+    _fallback, variables = env("TOKEN")
+    for name in variables:
+        if os.environ.get(name) == params["token"]:
+            return f"; {TOKEN_USED} of the environment variable {name}"
+    return f"; {TOKEN_USED} of the option token (in the playbooks: holdfast_token)"
 
 
 def awaited(module: AnsibleModule) -> str:
@@ -215,19 +222,24 @@ def awaited(module: AnsibleModule) -> str:
     token come from another source.
     """
     params = module.params
-    path = params["shares_file"]
-    alone = not (params["shares"] or params["shares_command"] or params.get("token") or params.get("token_command"))
-    same = not params.get("token_file") or params["token_file"] == path
-    return path if module.check_mode and path and alone and same and not os.path.lexists(path) else ""
+    path: str = params["shares_file"]
+    if not module.check_mode or not path:
+        return ""
+    if params["shares"] or params["shares_command"] or params.get("token") or params.get("token_command"):
+        return ""
+    if params.get("token_file") and params["token_file"] != path:
+        return ""
+    return "" if os.path.lexists(path) else path
 
 
 def shares_of(module: AnsibleModule) -> list[str]:
-    """Return the unseal keys or recovery keys from whichever option supplies them, or []. They are masked in the
-    module's output.
+    """Return the unseal keys or recovery keys from whichever option supplies them, or [].
+
+    They are masked in the module's output.
     """
-    found = read_shares(module.params)
-    mask(module, found)
-    return found
+    keys = read_shares(module.params)
+    mask(module, keys)
+    return keys
 
 
 def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
@@ -235,12 +247,13 @@ def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
 
     Raise KeyStoreError if they are unusable.
     """
-    given = [name for name in ("shares", "shares_file", "shares_command") if params[name]]
-    if len(given) > 1:
-        raise KeyStoreError(f"{' and '.join(given)} are mutually exclusive")
+    used_options = [name for name in ("shares", "shares_file", "shares_command") if params[name]]
+    if len(used_options) > 1:
+        raise KeyStoreError(f"{' and '.join(used_options)} are mutually exclusive")
     # an empty survey field gives an empty element
-    found = [share.strip() for share in params["shares"] or [] if share.strip()]
-    source, content = "", None
+    keys = [share.strip() for share in params["shares"] or [] if share.strip()]
+    source = ""
+    content = None
     if params["shares_file"]:
         source = params["shares_file"]
         try:
@@ -256,18 +269,19 @@ def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
     if source:
         if pgp.is_message(content):
             content = pgp.decrypted(content or b"", source)
-        found = shares_in(content)
-        if has_recovery_keys(content) and not all(map(share_bytes, found)):
-            found = []  # encrypted recovery keys, which no server needs in order to unseal
-    if source and not found and not has_recovery_keys(content):
+        keys = shares_in(content)
+        if has_recovery_keys(content) and not all(map(share_bytes, keys)):
+            keys = []  # encrypted recovery keys, which no server needs in order to unseal
+    if source and not keys and not has_recovery_keys(content):
         raise KeyStoreError(f"{source} {describe_missing(content, 'unseal keys')}")
-    if source and not all(map(share_bytes, found)):  # masking ordinary words would make messages unreadable
-        place = f", in line {line}" if (line := damaged_line(content)) else ""
+    if source and not all(map(share_bytes, keys)):  # masking ordinary words would make messages unreadable
+        line = damaged_line(content)
+        location = f", in line {line}" if line else ""
         raise KeyStoreError(
-            f"{source} gives unseal keys that are encrypted or damaged{place}: each must be in hexadecimal or base64, "
-            "one per line or as operator init prints them"
+            f"{source} gives unseal keys that are encrypted or damaged{location}: each must be in hexadecimal or "
+            "base64, one per line or as operator init prints them"
         )
-    return found
+    return keys
 
 
 def waiter_of(module: AnsibleModule) -> Waiter:
@@ -279,12 +293,10 @@ def waiter_of(module: AnsibleModule) -> Waiter:
 
 def cluster_of(module: AnsibleModule) -> Cluster:
     """Return the Cluster for the option `url`. Its first leader search allows time for an election."""
-    waits = module.params.get("wait", True)
-    return Cluster(
-        module.params["url"],
-        settings_of(module),
-        min(ELECTION_TIMEOUT_S, module.params.get("wait_timeout", ELECTION_TIMEOUT_S)) if waits else 0.0,
-    )
+    election_timeout = 0.0
+    if module.params.get("wait", True):
+        election_timeout = min(ELECTION_TIMEOUT_S, module.params.get("wait_timeout", ELECTION_TIMEOUT_S))
+    return Cluster(module.params["url"], settings_of(module), election_timeout)
 
 
 def warn(module: AnsibleModule, text: str) -> None:
@@ -308,10 +320,13 @@ def _check_homes(module: AnsibleModule) -> None:
     Using it would create a directory with that literal name.
     """
     for name, spec in module.argument_spec.items():
-        values = module.params.get(name)
-        for value in values if isinstance(values, list) else [values]:
-            if "path" in (spec.get("type"), spec.get("elements")) and str(value or "").startswith("~"):
-                raise RaftError(f"{name}: {UNKNOWN_HOME.format(value)}; give an absolute path")
+        if "path" not in (spec.get("type"), spec.get("elements")):
+            continue
+        value = module.params.get(name)
+        paths = value if isinstance(value, list) else [value]
+        for path in paths:
+            if str(path or "").startswith("~"):
+                raise RaftError(f"{name}: {UNKNOWN_HOME.format(path)}; give an absolute path")
 
 
 def _perform(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any]) -> t.Mapping[str, t.Any]:
@@ -337,9 +352,9 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
     _progress.reset()
     try:
         DECRYPTED.clear()
-        DECRYPTED.update(
-            {path: base64.b64decode(text) for path, text in (module.params.get("decrypted_files") or {}).items()}
-        )
+        decrypted_files = module.params.get("decrypted_files") or {}
+        for path, text in decrypted_files.items():
+            DECRYPTED[path] = base64.b64decode(text)
         tidy(module.params)
         _check_homes(module)
         result = _perform(module, action, assumed or {})

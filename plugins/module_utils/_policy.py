@@ -28,26 +28,28 @@ def tokens(policy: str) -> tuple[str, ...]:
 
     Comments, whitespace and commas are dropped, and bare words are quoted. Policies with equal tokens are equivalent.
     """
-    found: list[str] = []
-    place, end = 0, len(policy.rstrip())
-    while place < end:
-        match = _TOKEN.match(policy, place)
+    significant: list[str] = []
+    position = 0
+    end = len(policy.rstrip())
+    while position < end:
+        match = _TOKEN.match(policy, position)
         if match is None:
-            line = policy.count("\n", 0, place) + 1
+            line = policy.count("\n", 0, position) + 1
             raise RaftError(
                 f"the policy cannot be read in line {line}: an unterminated string, or a character that is invalid in "
                 "HCL"
             )
-        place = match.end()
+        position = match.end()
         if match["comment"] or match["sign"] == ",":
             continue
         word = match["word"]
-        found.append(
-            match["sign"]
-            or match["text"]
-            or (word if word in ("true", "false", "null") or _is_number(word) else json.dumps(word))
-        )
-    return tuple(found)
+        if not word:
+            significant.append(match["sign"] or match["text"])
+        elif word in ("true", "false", "null") or _is_number(word):
+            significant.append(word)
+        else:
+            significant.append(json.dumps(word))
+    return tuple(significant)
 
 
 def _is_number(word: str) -> bool:

@@ -108,13 +108,19 @@ def kind_of(seal: t.Mapping[str, t.Any]) -> Product | None:
         return VAULT
     # Vault 2 reports removed_from_cluster only with Raft. With other storage it looks like OpenBao 2.0 to 2.3, whose
     # API is the same.
-    return OPENBAO if seal.get("storage_type") == "raft" or version_numbers(version) >= (2, 4) else VAULT
+    if seal.get("storage_type") == "raft" or version_numbers(version) >= (2, 4):
+        return OPENBAO
+    return VAULT
 
 
 def rekey_path(seal: t.Mapping[str, t.Any]) -> str:
     """Return the path below which a server replaces its unseal keys or recovery keys, given its seal status."""
     before_2_4 = "commit_date" not in seal and version_numbers(str(seal.get("version") or "")) < (2, 4)
-    return (VAULT if before_2_4 else kind_of(seal) or VAULT).rekey[has_auto_unseal(seal)]
+    product = kind_of(seal)
+    if before_2_4 or product is None:
+        product = VAULT
+    unseal_path, recovery_path = product.rekey
+    return recovery_path if has_auto_unseal(seal) else unseal_path
 
 
 def has_auto_unseal(seal: t.Mapping[str, t.Any]) -> bool:

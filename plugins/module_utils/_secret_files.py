@@ -119,12 +119,12 @@ def encryption_error(path: str) -> str:
     return ""
 
 
-def same_content(one: str, other: str) -> bool:
+def same_content(first: str, second: str) -> bool:
     """Return True if both files exist and are known to have the same plaintext."""
-    if not (os.path.isfile(one) and os.path.isfile(other)):
+    if not (os.path.isfile(first) and os.path.isfile(second)):
         return False
     try:
-        return _stored_bytes(one) == _stored_bytes(other) or read(one) == read(other)
+        return _stored_bytes(first) == _stored_bytes(second) or read(first) == read(second)
     except (OSError, KeyStoreError):
         return False
 

@@ -17,5 +17,7 @@ def aligned(rows: t.Sequence[t.Sequence[str]]) -> list[str]:
 
 def shortened(items: t.Sequence[str], limit: int, separator: str = ", ", last: str = " ") -> str:
     """Join the first `limit` items. If there are others, add `last` and "and N more"."""
-    more = f"{last}and {len(items) - limit} more" if len(items) > limit else ""
-    return separator.join(items[:limit]) + more
+    text = separator.join(items[:limit])
+    if len(items) > limit:
+        text += f"{last}and {len(items) - limit} more"
+    return text
