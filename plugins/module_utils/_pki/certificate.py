@@ -175,7 +175,7 @@ def validity_error(certificate: x509.Certificate, now: datetime.datetime) -> str
     return ""
 
 
-def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) -> list[str]:
+def validation_errors(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) -> list[str]:
     """Return the problems with a server's certificate, its key and its CA, all in PEM.
 
     The certificate may be followed by its chain.

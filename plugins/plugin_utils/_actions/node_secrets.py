@@ -91,7 +91,7 @@ def check_certificate(options: Values, contents: dict[str, str]) -> None:
     except MissingLibrary as exc:
         raise RaftError(f"{exc} on the controller. Nothing was changed") from exc
     now = datetime.datetime.now(datetime.timezone.utc)
-    found = certificate.faults(
+    found = certificate.validation_errors(
         contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now
     )
     if found:

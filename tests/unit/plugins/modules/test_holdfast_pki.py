@@ -8,7 +8,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import faults
+from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import validation_errors
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
@@ -32,7 +32,7 @@ def test_all_certificates_are_issued_once(tmp_path: pathlib.Path) -> None:
     assert len(made["diff"]) == len(FILES)
     for name in FILES - {"ca.pem"}:
         found = [(place / file).read_bytes() for file in (name, name.replace(".pem", ".key"), "ca.pem")]
-        assert faults(found[0], found[1], found[2], at(0)) == []
+        assert validation_errors(found[0], found[1], found[2], at(0)) == []
     again = run(place)
     assert (again["changed"], again["issued"]) == (False, {})
 
@@ -61,7 +61,7 @@ def trusted(path: pathlib.Path) -> list[bytes]:
 def fine(path: pathlib.Path, ca: bytes) -> bool:
     """Return whether a client with this CA trusts every certificate."""
     return all(
-        not faults((path / f"{name}.pem").read_bytes(), (path / f"{name}.key").read_bytes(), ca, at(0))
+        not validation_errors((path / f"{name}.pem").read_bytes(), (path / f"{name}.key").read_bytes(), ca, at(0))
         for name in ("n1", "n2")
     )
 

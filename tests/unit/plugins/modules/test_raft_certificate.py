@@ -29,7 +29,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 
 
 def certificate_faults(certificate: str, key: str, ca: str = "") -> list[str]:
-    return pki_certificate.faults(
+    return pki_certificate.validation_errors(
         *(text.encode() for text in (certificate, key, ca)), datetime.datetime.now(datetime.timezone.utc)
     )
 
@@ -272,7 +272,9 @@ def test_corporate_certificate_formats_are_validated_like_openssl(tmp_path: path
                 read = True
             except ssl.SSLError:
                 read = False
-            found = pki_certificate.faults(*contents, root.encode(), datetime.datetime.now(datetime.timezone.utc))
+            found = pki_certificate.validation_errors(
+                *contents, root.encode(), datetime.datetime.now(datetime.timezone.utc)
+            )
             assert (read, len(found)) == (not reason, int(bool(reason))), (reason, found)
             assert reason in "".join(found)
 
