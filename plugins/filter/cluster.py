@@ -48,7 +48,7 @@ def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.S
 
 def ephemeral(path: str) -> str:
     """Return the reason why `path` would be lost with an AWX job's container, or "" if it is persistent or empty."""
-    return _ephemeral.fault(path) if path else ""
+    return _ephemeral.loss_error(path) if path else ""
 
 
 class FilterModule:

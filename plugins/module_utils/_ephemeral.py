@@ -67,7 +67,7 @@ def is_ephemeral(path: str) -> bool:
         return not is_mounted(path, "")
 
 
-def fault(path: str, alternative: str = "") -> str:
+def loss_error(path: str, alternative: str = "") -> str:
     """Return an error message if this runs in the container of an AWX job and `path` would be lost with it, or "".
 
     `alternative` is advice for the message: an alternative to mounting the path.
@@ -88,7 +88,7 @@ def write_error(path: str, allow_ephemeral: bool, alternative: str = "") -> str:
 
     `allow_ephemeral` accepts only the loss with the job.
     """
-    if job_error := fault(path, alternative):
+    if job_error := loss_error(path, alternative):
         return "" if allow_ephemeral else job_error
     return _installed.write_error(path)
 

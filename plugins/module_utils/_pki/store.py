@@ -75,7 +75,7 @@ def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
     could not sign anything without the CA's key.
     """
     x509.require_library()
-    if not params["allow_ephemeral"] and _ephemeral.fault(params["path"]):
+    if not params["allow_ephemeral"] and _ephemeral.loss_error(params["path"]):
         predicted = _keep(params, check_mode=True)
         if predicted["changed"]:
             _ephemeral.check(params["path"], False)

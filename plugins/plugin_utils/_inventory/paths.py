@@ -242,7 +242,7 @@ def _old_keys(parents: t.Sequence[str], state: str) -> str:
 
     It must outlast both the removal of the cluster and the container of an AWX job.
     """
-    parent = next((parent for parent in parents if parent and not _ephemeral.fault(parent)), parents[0])
+    parent = next((parent for parent in parents if parent and not _ephemeral.loss_error(parent)), parents[0])
     return f"{state}-old-keys" if state and f"{parent}/".startswith(f"{state}/") else f"{parent}/old-keys"
 
 

@@ -35,7 +35,7 @@ def inventory_error(old: Plan, new: Plan) -> str:
         {plan.paths.home, plan.paths.keys.shares_file, tuple(plan.paths.keys.shares_command)} - {"", ()}
         for plan in (old, new)
     ]
-    ephemeral = _ephemeral.fault(old.paths.out_of_service) or _ephemeral.fault(new.paths.out_of_service)
+    ephemeral = _ephemeral.loss_error(old.paths.out_of_service) or _ephemeral.loss_error(new.paths.out_of_service)
     cases: Cases = (
         (
             set(old.wanted) & set(new.wanted),

@@ -137,7 +137,7 @@ def _is_misplaced(path: str) -> bool:
 
     If it ends with an AWX job, the checks of jobs apply instead.
     """
-    return bool(_installed.collection_of(path)) and not _ephemeral.fault(path)
+    return bool(_installed.collection_of(path)) and not _ephemeral.loss_error(path)
 
 
 def _misplaced_variables(plan: Plan) -> dict[str, pathlib.Path]:

@@ -32,13 +32,13 @@ class Mark(t.NamedTuple):
 def persists(path: str) -> bool:
     """Return whether a path is a file, or a directory with content, that outlasts the job."""
     has_content = bool(os.listdir(path)) if os.path.isdir(path) else os.path.exists(path)
-    return has_content and not _ephemeral.fault(path)
+    return has_content and not _ephemeral.loss_error(path)
 
 
 def lost_key_error(*paths: str) -> str:
     """Return an error message if one of these paths for an existing cluster's keys ends with the job."""
     for path in paths:
-        if path and _ephemeral.fault(path):
+        if path and _ephemeral.loss_error(path):
             return (
                 f"{path} would be written inside an execution environment, which is thrown away after the job, and the "
                 "cluster needs the keys in it. Use a mounted path: set holdfast_home, or the variable for this path. "
@@ -98,7 +98,7 @@ def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str])
     """Raise RaftError if lookups have `created` files that end with the job, except for a new throw-away cluster."""
     if not plan.playbook.sends_secrets:
         return
-    lost = sorted(filter(_ephemeral.fault, created))
+    lost = sorted(filter(_ephemeral.loss_error, created))
     if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or cluster_exists(plan, run_module)):
         raise RaftError(
             f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is "
@@ -124,7 +124,7 @@ def check_planned_keys(plan: Plan, planned: PlanResult) -> None:
 
 
 def _has_mounted_home(plan: Plan) -> bool:
-    return _ephemeral.in_execution_environment() and not _ephemeral.fault(plan.paths.home)
+    return _ephemeral.in_execution_environment() and not _ephemeral.loss_error(plan.paths.home)
 
 
 def _is_empty(plan: Plan) -> bool:

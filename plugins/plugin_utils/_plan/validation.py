@@ -161,7 +161,7 @@ def check_seal_key_storage(plan: Plan) -> str:
     """
     if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    error = _ephemeral.fault(plan.seal_key)
+    error = _ephemeral.loss_error(plan.seal_key)
     return f"{error}. Nothing was changed" if error else ""
 
 
@@ -192,7 +192,7 @@ def check_seal_key_rotation(plan: Plan) -> str:
         plan.previous_seal_key
     ):
         reason = f"could not store the new key: {error}"
-    elif storage_error := _ephemeral.fault(plan.seal_key):
+    elif storage_error := _ephemeral.loss_error(plan.seal_key):
         reason = f"would lose the new key: {storage_error}"
     else:
         return check_managed_servers(plan) or check_unique_settings(plan)
@@ -428,7 +428,7 @@ def check_snapshot_storage(plan: Plan) -> str:
     """Refuse a run whose final snapshot would be lost with the job's container."""
     if plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    error = _ephemeral.fault(snapshot_given(plan) or plan.paths.snapshots)
+    error = _ephemeral.loss_error(snapshot_given(plan) or plan.paths.snapshots)
     return f"{error}. Nothing was changed" if error else ""
 
 
@@ -472,7 +472,7 @@ def check_config_is_set(plan: Plan) -> str:
 def check_export_file(plan: Plan) -> str:
     """Refuse an export without a file, or into one that ends with the job."""
     if path := plan.variables.path("holdfast_export_file"):
-        return "" if plan.variables.flag("holdfast_allow_ephemeral") else _ephemeral.fault(path)
+        return "" if plan.variables.flag("holdfast_allow_ephemeral") else _ephemeral.loss_error(path)
     return "Name the file for the export, such as -e holdfast_export_file=config.yml"
 
 

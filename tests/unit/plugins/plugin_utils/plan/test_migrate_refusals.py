@@ -61,7 +61,7 @@ def test_encrypted_keys_are_not_replaced_by_plain_ones(tmp_path: pathlib.Path) -
 @pytest.mark.parametrize("file", ["old/out-of-service", "new/out-of-service"])
 def test_the_record_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, file: str) -> None:
     monkeypatch.setattr(
-        _ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/{file}" else ""
+        _ephemeral, "loss_error", lambda path: "it is in a container" if path == f"{tmp_path}/{file}" else ""
     )
     assert "it is in a container" in rules.inventory_error(*both(tmp_path))
     assert rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=True)) == ""
@@ -70,7 +70,9 @@ def test_the_record_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: py
 @pytest.mark.parametrize("allowed", [False, True])
 def test_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, allowed: bool) -> None:
     monkeypatch.setattr(
-        _ephemeral, "fault", lambda path: "it is in a container" if path == f"{tmp_path}/new/secrets/init.json" else ""
+        _ephemeral,
+        "loss_error",
+        lambda path: "it is in a container" if path == f"{tmp_path}/new/secrets/init.json" else "",
     )
     assert "init.json would be written" in rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=allowed))
 
