@@ -18,7 +18,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.entries impo
 from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import Table, containing
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-_BEFORE, _AFTER = r"(?<=identity\.entity\.aliases\.)", r"(?=\.(?:id\s*\}|name\s*\}|metadata\b|custom_metadata\b))"
+_BEFORE = r"(?<=identity\.entity\.aliases\.)"
+_AFTER = r"(?=\.(?:id\s*\}|name\s*\}|metadata\b|custom_metadata\b))"
 BY_PATH = re.compile(rf"{_BEFORE}(auth/[^\s{{}}]+?)/?{_AFTER}")
 BY_ACCESSOR = re.compile(rf"{_BEFORE}(?!auth/)[^\s{{}}.]+{_AFTER}")
 
@@ -28,12 +29,12 @@ def _fields(entry: Entry, table: Table) -> Fields:
     return {} if _kv.version(table.get(containing(table, entry.path), {})) else entry.data
 
 
-def _replaced(value: t.Any, pattern: re.Pattern[str], by: t.Callable[[re.Match[str]], str]) -> t.Any:
+def _replaced(value: t.Any, pattern: re.Pattern[str], replace: t.Callable[[re.Match[str]], str]) -> t.Any:
     if isinstance(value, dict):
-        return {name: _replaced(item, pattern, by) for name, item in value.items()}
+        return {name: _replaced(item, pattern, replace) for name, item in value.items()}
     if isinstance(value, list):
-        return [_replaced(item, pattern, by) for item in value]
-    return pattern.sub(by, value) if isinstance(value, str) else value
+        return [_replaced(item, pattern, replace) for item in value]
+    return pattern.sub(replace, value) if isinstance(value, str) else value
 
 
 def check(entry: Entry, table: Table) -> list[str]:
@@ -45,20 +46,26 @@ def check(entry: Entry, table: Table) -> list[str]:
     for path in BY_PATH.findall(text):
         if f"{path}/" not in table:
             raise RaftError(f"{entry.path} has a template for {path}, which is no auth method; add an entry sys/{path}")
-    unknown = set(BY_ACCESSOR.findall(text)) - {mount.get("accessor") for mount in table.values()} if text else set()
+    if not text:
+        return []
+    known = {mount.get("accessor") for mount in table.values()}
+    unknown = set(BY_ACCESSOR.findall(text)) - known
     advice = "so that template never has a value; name the method by its path, such as auth/oidc"
     return [f"{entry.path}: no auth method has the accessor {name}, {advice}" for name in sorted(unknown)]
 
 
 def resolved(entry: Entry, table: Table) -> Entry:
     """Return an entry with the accessor in place of each path. That of an auth method that is not enabled yet stays."""
-    data = _replaced(
-        dict(_fields(entry, table)), BY_PATH, lambda found: str(table.get(f"{found[1]}/", {}).get("accessor", found[0]))
-    )
+
+    def accessor_of(match: re.Match[str]) -> str:
+        mount = table.get(f"{match[1]}/", {})
+        return str(mount.get("accessor", match[0]))
+
+    data = _replaced(dict(_fields(entry, table)), BY_PATH, accessor_of)
     return dataclasses.replace(entry, data=data) if data else entry
 
 
 def by_path(value: t.Any, table: Table) -> t.Any:
     """Return a value with the path of each auth method in place of its accessor."""
     paths = {mount.get("accessor"): prefix.rstrip("/") for prefix, mount in table.items() if prefix.startswith("auth/")}
-    return _replaced(value, BY_ACCESSOR, lambda found: paths.get(found[0], found[0]))
+    return _replaced(value, BY_ACCESSOR, lambda match: paths.get(match[0], match[0]))

@@ -13,7 +13,8 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._config import passwords
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields
 
-HIDDEN, HIDDEN_NEW = "(hidden)", "(hidden, written)"
+HIDDEN = "(hidden)"
+HIDDEN_NEW = "(hidden, written)"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,23 +33,33 @@ class Change:
     @property
     def is_due(self) -> bool:
         """Return whether the object differs from its entry."""
-        return (self.actual is None or bool(self.fields)) if self.entry.present else self.actual is not None
+        if not self.entry.present:
+            return self.actual is not None
+        return self.actual is None or bool(self.fields)
 
     def diff(self) -> dict[str, str]:
         """Return the change in Ansible's diff format.
 
         It shows only the declared fields that differ, and no write-only value.
         """
-        entry, actual = self.entry, self.actual or {}
+        entry = self.entry
+        actual = self.actual or {}
         names = list(entry.data) if self.actual is None else self.fields
-        before = {name: HIDDEN if self.secret else actual[name] for name in names if name in actual}
-        after = {name: HIDDEN_NEW if self.secret else entry.data[name] for name in names} if entry.present else {}
+        before = {}
+        after = {}
+        for name in names:
+            if name in actual:
+                before[name] = HIDDEN if self.secret else actual[name]
+            if entry.present:
+                after[name] = HIDDEN_NEW if self.secret else entry.data[name]
         after.update(dict.fromkeys(entry.write_only, HIDDEN_NEW))
+        old_state = "absent" if self.actual is None else "present"
+        new_state = "present" if entry.present else "absent"
         return {
             "before_header": entry.path,
             "after_header": entry.path,
-            "before": _lines("absent" if self.actual is None else "present", before),
-            "after": _lines("present" if entry.present else "absent", after),
+            "before": _lines(old_state, before),
+            "after": _lines(new_state, after),
         }
 
 
@@ -56,8 +67,11 @@ def _lines(state: str, fields: Fields) -> str:
     """Return fields as text, with a line for each line of a policy or certificate."""
     lines = [f"state: {state}"]
     for name, value in fields.items():
-        if isinstance(value, str) and "\n" in value:
-            lines += [f"{name}: |", *(f"  {line}" for line in value.splitlines())]
+        if not isinstance(value, str):
+            lines.append(f"{name}: {json.dumps(value, sort_keys=True)}")
+        elif "\n" in value:
+            lines.append(f"{name}: |")
+            lines += [f"  {line}" for line in value.splitlines()]
         else:
-            lines.append(f"{name}: {value if isinstance(value, str) else json.dumps(value, sort_keys=True)}")
+            lines.append(f"{name}: {value}")
     return passwords.replaced("\n".join(lines), HIDDEN) + "\n"

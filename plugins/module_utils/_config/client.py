@@ -34,7 +34,8 @@ class ConfigClient(Client):
         self, url: str, settings: Settings, warnings: list[str], secrets: t.Mapping[str, t.Collection[str]]
     ) -> None:
         super().__init__(url, settings)
-        self.warnings, self._secrets = warnings, secrets
+        self.warnings = warnings
+        self._secrets = secrets
 
     def _json(
         self,
@@ -44,41 +45,48 @@ class ConfigClient(Client):
         ok: t.Sequence[int],
         timeout: float | None = None,
     ) -> Response:
-        name, query = unquote(path.partition("?")[0]), path.partition("?")[2]
+        quoted_name, _separator, query = path.partition("?")
+        name = unquote(quoted_name)
         try:
             response = super()._json(method, path, body, ok, timeout)
         except Forbidden as exc:
             if name == CAPABILITIES:
                 raise
-            raise Forbidden(
-                f"permission denied: {self._missing(method, name, query)}", exc.status, exc.url, exc.errors
-            ) from None
+            reason = self._missing(method, name, query)
+            raise Forbidden(f"permission denied: {reason}", exc.status, exc.url, exc.errors) from None
         except ApiError as exc:
-            raise type(exc)(
-                self._hidden(name, str(exc)), exc.status, exc.url, [self._hidden(name, text) for text in exc.errors]
-            ) from None
+            message = self._hidden(name, str(exc))
+            errors = [self._hidden(name, text) for text in exc.errors]
+            raise type(exc)(message, exc.status, exc.url, errors) from None
         if method != "GET":
-            self.warnings += [
-                f"{name}: {self._hidden(name, str(text))}" for text in response.body.get("warnings") or ()
-            ]
+            for warning in response.body.get("warnings") or ():
+                self.warnings.append(f"{name}: {self._hidden(name, str(warning))}")
             if name != CAPABILITIES and not name.startswith("identity/lookup/"):  # These only read.
-                _progress.record(f"{'deleted' if method == 'DELETE' else 'wrote'} {name}")
+                verb = "deleted" if method == "DELETE" else "wrote"
+                _progress.record(f"{verb} {name}")
         return response
 
     def _hidden(self, path: str, text: str) -> str:
         for secret in sorted(self._secrets.get(path, ()), key=len, reverse=True):
-            if secret and secret not in path and len(secret) < SHORTEST_HIDDEN:
+            if not secret or secret in path:
+                continue
+            if len(secret) < SHORTEST_HIDDEN:
                 text = re.sub(rf"(?<=[\"']){re.escape(secret)}(?=[\"'])", "(hidden)", text)
-            elif secret and secret not in path:
+            else:
                 text = re.sub(rf"(?<![A-Za-z]){re.escape(secret)}(?![A-Za-z])", "(hidden)", text)
         return text
 
     def _missing(self, method: str, path: str, query: str) -> str:
         """Return which capability a refused request lacks, as far as the server says."""
-        wanted = {"GET": ["list" if "list=" in query else "read"], "DELETE": ["delete"]}.get(
-            method, ["create", "update"]
-        )
-        path += "/" * (wanted == ["list"])
+        if method == "GET" and "list=" in query:
+            wanted = ["list"]
+            path += "/"
+        elif method == "GET":
+            wanted = ["read"]
+        elif method == "DELETE":
+            wanted = ["delete"]
+        else:
+            wanted = ["create", "update"]
         with contextlib.suppress(ApiError):
             held = self.put(CAPABILITIES, {"paths": [path]}).data.get(path) or ()
             if missing := [name for name in wanted if name not in held]:

@@ -62,12 +62,12 @@ class Entry:
     @property
     def secrets(self) -> list[str]:
         """Return the texts that no message may repeat: the write-only values, and the passwords in addresses."""
-        return [
-            *texts_in(self.write_only),
-            *(found for text in texts_in(self.data) for found in passwords.found_in(text)),
-        ]
+        secrets = list(texts_in(self.write_only))
+        for text in texts_in(self.data):
+            secrets += passwords.found_in(text)
+        return secrets
 
-    def as_given(self) -> dict[str, t.Any]:
+    def as_dict(self) -> dict[str, t.Any]:
         """Return the entry in the form that `parse` takes."""
         return {
             "path": self.path,
@@ -95,7 +95,8 @@ class Configuration:
 def texts_in(value: t.Any) -> t.Iterator[str]:
     """Yield the texts and numbers in a value, at any depth."""
     if isinstance(value, (dict, list)):
-        for item in value.values() if isinstance(value, dict) else value:
+        items = value.values() if isinstance(value, dict) else value
+        for item in items:
             yield from texts_in(item)
     elif value is not None and not isinstance(value, bool):
         yield str(value)
@@ -103,24 +104,24 @@ def texts_in(value: t.Any) -> t.Iterator[str]:
 
 def merged(first: Fields, second: Fields) -> Fields:
     """Return the fields of both mappings, merging nested mappings too."""
-    found = dict(first)
+    fields = dict(first)
     for name, value in second.items():
-        nested = isinstance(value, dict) and isinstance(found.get(name), dict)
-        found[name] = merged(found[name], value) if nested else value
-    return found
+        nested = isinstance(value, dict) and isinstance(fields.get(name), dict)
+        fields[name] = merged(fields[name], value) if nested else value
+    return fields
 
 
 def suggestion(name: str, known: t.Iterable[str], similarity: float = 0.8) -> str:
     """Return a question that suggests the known name most like `name`, or an empty string if none is like it."""
-    like = difflib.get_close_matches(name, list(known), n=1, cutoff=similarity)
-    return f"; did you mean {like[0]}?" if like else ""
+    matches = difflib.get_close_matches(name, list(known), n=1, cutoff=similarity)
+    return f"; did you mean {matches[0]}?" if matches else ""
 
 
-def api_path(given: t.Any) -> str:
-    """Return an API path in its usual spelling. Raise RaftError if `given` is not a path."""
-    if not isinstance(given, str) or not given.strip("/ "):
+def api_path(raw_path: t.Any) -> str:
+    """Return an API path in its usual spelling. Raise RaftError if `raw_path` is not a path."""
+    if not isinstance(raw_path, str) or not raw_path.strip("/ "):
         raise RaftError("its path is missing or is not text; an example is sys/mounts/apps")
-    path = given.strip().strip("/")
+    path = raw_path.strip().strip("/")
     if {"", ".", ".."} & set(path.split("/")):
         raise RaftError(f"{path} has an empty or relative part; give the path after /v1/, such as sys/mounts/apps")
     for pattern, replacement in ALIASES:
@@ -128,18 +129,19 @@ def api_path(given: t.Any) -> str:
     return path
 
 
-def parse(given: t.Any) -> list[Entry]:
+def parse(raw_entries: t.Any) -> list[Entry]:
     """Return the entries of a configuration. Raise RaftError for the first invalid one, without quoting its values."""
-    if not isinstance(given, list):
+    if not isinstance(raw_entries, list):
         raise RaftError("it must be a list of entries such as {path: sys/mounts/apps, data: {type: kv-v2}}")
     entries: dict[str, Entry] = {}
     numbers: dict[str, int] = {}
-    for number, item in enumerate(given, 1):
+    for number, item in enumerate(raw_entries, 1):
         try:
             entry = _entry(item)
         except RaftError as exc:
             raise RaftError(f"entry {number}: {exc}") from None
-        if (first := numbers.setdefault(api_path(item["path"]), number)) != number:
+        first = numbers.setdefault(api_path(item["path"]), number)
+        if first != number:
             raise RaftError(f"entries {first} and {number} have the same path, {entry.path}; merge them")
         if other := entries.get(entry.path):  # One is a mount, and the other is its `tune` path.
             if not (other.present and entry.present):
@@ -158,18 +160,18 @@ def _entry(item: t.Any) -> Entry:
         raise RaftError("it must be a dictionary with path and data")
     for key in item:
         if key not in KEYS:
-            raise RaftError(
-                "it has the unknown key "
-                f"{key}{suggestion(str(key), KEYS, 0.7) or '; the fields of the object belong in data'}"
-            )
-    path, state = api_path(item.get("path")), item.get("state") or "present"
+            hint = suggestion(str(key), KEYS, 0.7) or "; the fields of the object belong in data"
+            raise RaftError(f"it has the unknown key {key}{hint}")
+    path = api_path(item.get("path"))
+    state = item.get("state") or "present"
     if state not in ("present", "absent"):
         raise RaftError(f"the state of {path} must be present or absent")
     if state == "absent":
         if MOUNT.fullmatch(path) and path.endswith("/tune"):
             raise RaftError(f"{path} cannot be absent; set its fields to their defaults instead")
         return Entry(path, present=False)
-    data, write_only = (_fields(item, key, path) for key in ("data", "write_only"))
+    data = _fields(item, "data", path)
+    write_only = _fields(item, "write_only", path)
     if secret := _secret_field(path, data):
         raise RaftError(
             f"{secret} of {path} is a secret that the server never returns; move it from data to write_only"
@@ -178,23 +180,22 @@ def _entry(item: t.Any) -> Entry:
         data = _policy(path, data)
     if MOUNT.fullmatch(path) and path.endswith("/tune"):
         outer = {name: value for name, value in data.items() if name in ("description", "options", "plugin_version")}
-        path, data = (
-            path[: -len("/tune")],
-            {**outer, "config": {name: value for name, value in data.items() if name not in outer}},
-        )
+        config = {name: value for name, value in data.items() if name not in outer}
+        path = path[: -len("/tune")]
+        data = {**outer, "config": config}
     return Entry(path, data, write_only)
 
 
 def _fields(item: Fields, key: str, path: str) -> Fields:
-    found = item.get(key)
-    if found is not None and not isinstance(found, dict):
+    fields = item.get(key)
+    if fields is not None and not isinstance(fields, dict):
         raise RaftError(f"{key} of {path} must be a dictionary of fields")
-    if _has_joined_field(found):
+    if _has_joined_field(fields):
         raise RaftError(
             f"{key} of {path} has a field whose name includes its value; write NAME: VALUE, with a space after the "
             "colon"
         )
-    return found or {}
+    return fields or {}
 
 
 def _has_joined_field(fields: t.Any) -> bool:
@@ -202,10 +203,14 @@ def _has_joined_field(fields: t.Any) -> bool:
 
     YAML reads that as a name without a value, and names are shown.
     """
-    return isinstance(fields, dict) and any(
-        bool(re.search("[:=]", str(name))) if value is None else _has_joined_field(value)
-        for name, value in fields.items()
-    )
+    if not isinstance(fields, dict):
+        return False
+    for name, value in fields.items():
+        if value is None and re.search("[:=]", str(name)):
+            return True
+        if _has_joined_field(value):
+            return True
+    return False
 
 
 def _secret_field(path: str, data: Fields) -> str:
@@ -213,7 +218,11 @@ def _secret_field(path: str, data: Fields) -> str:
 
     A secrets engine may be KV, which returns every field.
     """
-    return next((name for name in SECRET_FIELDS if name in data), "") if path.startswith("auth/") else ""
+    if path.startswith("auth/"):
+        for name in SECRET_FIELDS:
+            if name in data:
+                return name
+    return ""
 
 
 def _policy(path: str, data: Fields) -> Fields:
@@ -231,4 +240,6 @@ def _policy(path: str, data: Fields) -> Fields:
         tokens(text)
     except RaftError as exc:
         raise RaftError(f"{path}: {exc}") from None
-    return {**{name: value for name, value in data.items() if name != "rules"}, "policy": text}
+    fields = {**data, "policy": text}
+    fields.pop("rules", None)
+    return fields

@@ -30,8 +30,8 @@ NAMED = (ALIASES, *MEMBERS)
 
 def kind_of(entry: Entry) -> str:
     """Return "entity" or "group" if an entry declares one, or else an empty string."""
-    found = PATH.fullmatch(entry.path)
-    return found[1] if found and entry.present else ""
+    match = PATH.fullmatch(entry.path)
+    return match[1] if match and entry.present else ""
 
 
 def api_fields(entry: Entry) -> Entry:
@@ -53,53 +53,64 @@ def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
                 raise RaftError(
                     f"{entry.path} has an alias in {mount}, which is no auth method; add an entry sys/auth/{mount}"
                 )
-            if (first := owners.setdefault((kind_of(entry), mount, name.lower()), entry.path)) != entry.path:
+            first = owners.setdefault((kind_of(entry), mount, name.lower()), entry.path)
+            if first != entry.path:
                 raise RaftError(f"{first} and {entry.path} have the same alias in {mount}; remove one")
-        for path in (path for field in MEMBERS for path in _member_paths(entry, field)):
-            if path.lower() not in earlier and (path.lower() in declared or not _read(client, path)):
-                raise RaftError(
-                    f"{entry.path} has the member {path}, which must exist or be declared in an earlier entry"
-                )
+        for field in MEMBERS:
+            for path in _member_paths(entry, field):
+                if path.lower() in earlier:
+                    continue
+                if path.lower() in declared or not _read(client, path):
+                    raise RaftError(
+                        f"{entry.path} has the member {path}, which must exist or be declared in an earlier entry"
+                    )
         earlier.add(entry.path.lower())
 
 
 def _problem(entry: Entry) -> str:
     """Return why the aliases or members of an entry are invalid, or an empty string."""
-    data, is_group = entry.data, kind_of(entry) == "group"
-    aliases, external = data.get(ALIASES) or {}, data.get("type") == "external"
+    data = entry.data
+    is_group = kind_of(entry) == "group"
+    aliases = data.get(ALIASES) or {}
+    external = data.get("type") == "external"
     if not isinstance(aliases, dict) or not all(isinstance(name, str) and name for name in aliases.values()):
         return "aliases must give one name, as text, for each auth method, such as aliases: {oidc: web-team}"
-    members = [field for field in MEMBERS if field in data]
-    hint = next(
-        filter(None, (suggestion(name, NAMED) for name in data if name not in NAMED and not name.endswith("_ids"))), ""
-    )
-    cases = (
-        (hint, f"it has an unknown field{hint}"),
-        (is_group and aliases and not external, "only a group with type: external can have an alias"),
-        (
-            is_group and len(aliases) > 1,
-            "a group can have only one alias; declare one for each, and put them in member_groups of another",
-        ),
-        (members and (external or not is_group), "only an internal group can have declared members"),
-        (any(not isinstance(data[field] or [], list) for field in members), "its members must be a list of names"),
-        (any(f"member_{MEMBERS[field]}_ids" in data for field in members), "give its members either by name or by ID"),
-    )
-    return next((message for applies, message in cases if applies), "")
+    for name in data:
+        if name in NAMED or name.endswith("_ids"):
+            continue
+        if hint := suggestion(name, NAMED):
+            return f"it has an unknown field{hint}"
+    if is_group and aliases and not external:
+        return "only a group with type: external can have an alias"
+    if is_group and len(aliases) > 1:
+        return "a group can have only one alias; declare one for each, and put them in member_groups of another"
+    member_fields = [field for field in MEMBERS if field in data]
+    if member_fields and (external or not is_group):
+        return "only an internal group can have declared members"
+    if any(not isinstance(data[field] or [], list) for field in member_fields):
+        return "its members must be a list of names"
+    if any(f"member_{MEMBERS[field]}_ids" in data for field in member_fields):
+        return "give its members either by name or by ID"
+    return ""
 
 
 def compare(client: Client, entry: Entry, actual: Fields) -> Change:
     """Compare an existing entity or group with its entry. Names are not case-sensitive."""
-    found = {**actual, ALIASES: {mount_of(alias): alias["name"] for alias in stored_aliases(actual)}}
+    stored = dict(actual)
+    stored[ALIASES] = {mount_of(alias): alias["name"] for alias in stored_aliases(actual)}
     fields = values.differing(api_fields(entry).data, actual)
-    if ALIASES in entry.data and _lowered(_aliases(entry)) != _lowered(found[ALIASES]):
+    if ALIASES in entry.data and _lowered(_aliases(entry)) != _lowered(stored[ALIASES]):
         fields.append(ALIASES)
     for field, kind in MEMBERS.items():
         if field in entry.data:
-            members = (_read(client, f"identity/{kind}/id/{one}") for one in actual.get(f"member_{kind}_ids") or ())
-            found[field] = sorted(member["name"] for member in members if member)
-            if {name.lower() for name in found[field]} != {str(name).lower() for name in entry.data[field] or ()}:
+            member_ids = actual.get(f"member_{kind}_ids") or ()
+            members = (_read(client, f"identity/{kind}/id/{member_id}") for member_id in member_ids)
+            stored[field] = sorted(member["name"] for member in members if member)
+            stored_names = {name.lower() for name in stored[field]}
+            declared_names = {str(name).lower() for name in entry.data[field] or ()}
+            if stored_names != declared_names:
                 fields.append(field)
-    return Change(entry, found, fields)
+    return Change(entry, stored, fields)
 
 
 def write(client: Client, entry: Entry, table: Table) -> None:
@@ -107,9 +118,8 @@ def write(client: Client, entry: Entry, table: Table) -> None:
     body = dict(api_fields(entry).body)
     for field, kind in MEMBERS.items():
         if field in entry.data:  # As one text, because servers limit the number of strings in a request.
-            body[f"member_{kind}_ids"] = (
-                ",".join(client.get(_kv.quoted(path)).data["id"] for path in _member_paths(entry, field)) or []
-            )
+            member_ids = [client.get(_kv.quoted(path)).data["id"] for path in _member_paths(entry, field)]
+            body[f"member_{kind}_ids"] = ",".join(member_ids) or []
     client.put(_kv.quoted(entry.path), body)
     if ALIASES in entry.data:
         _write_aliases(client, entry, table)
@@ -117,7 +127,9 @@ def write(client: Client, entry: Entry, table: Table) -> None:
 
 def _write_aliases(client: Client, entry: Entry, table: Table) -> None:
     """Delete the aliases that an entry does not have, and add the missing ones. One that has another owner is moved."""
-    kind, owner, missing = kind_of(entry), client.get(_kv.quoted(entry.path)).data, _aliases(entry)
+    kind = kind_of(entry)
+    owner = client.get(_kv.quoted(entry.path)).data
+    missing = _aliases(entry)
     for alias in stored_aliases(owner):
         if missing.get(mount_of(alias), "").lower() == alias["name"].lower():
             del missing[mount_of(alias)]
@@ -126,12 +138,12 @@ def _write_aliases(client: Client, entry: Entry, table: Table) -> None:
     for mount, name in missing.items():
         accessor = table[f"auth/{mount}/"]["accessor"]
         holder = client.put(f"identity/lookup/{kind}", {"alias_name": name, "alias_mount_accessor": accessor}).data
-        taken = next(
-            (f"/id/{alias['id']}" for alias in stored_aliases(holder) if alias["mount_accessor"] == accessor), ""
-        )
-        client.put(
-            f"identity/{kind}-alias{taken}", {"name": name, "mount_accessor": accessor, "canonical_id": owner["id"]}
-        )
+        path = f"identity/{kind}-alias"
+        for alias in stored_aliases(holder):
+            if alias["mount_accessor"] == accessor:
+                path += f"/id/{alias['id']}"
+                break
+        client.put(path, {"name": name, "mount_accessor": accessor, "canonical_id": owner["id"]})
 
 
 def _read(client: Client, path: str) -> Fields:
@@ -146,9 +158,8 @@ def _member_paths(entry: Entry, field: str) -> list[str]:
 
 def _aliases(entry: Entry) -> dict[str, str]:
     """Return the declared alias names by the paths of their auth methods, such as `oidc`."""
-    return {
-        str(mount).strip("/").removeprefix("auth/"): name for mount, name in (entry.data.get(ALIASES) or {}).items()
-    }
+    aliases = entry.data.get(ALIASES) or {}
+    return {str(mount).strip("/").removeprefix("auth/"): name for mount, name in aliases.items()}
 
 
 def stored_aliases(owner: Fields) -> list[Fields]:

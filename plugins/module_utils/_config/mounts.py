@@ -57,11 +57,14 @@ MISPLACED_OPTIONS = (
 def read_table(client: Client) -> Table:
     """Return all mounts. A token that may not list them gets those on which it has any permission."""
     try:
-        engines, methods = client.get("sys/mounts").data, client.get("sys/auth").data
+        engines = client.get("sys/mounts").data
+        methods = client.get("sys/auth").data
     except Forbidden:
         visible = client.get("sys/internal/ui/mounts").data
-        engines, methods = visible.get("secret") or {}, visible.get("auth") or {}
-    return {**engines, **{f"auth/{path}": mount for path, mount in methods.items()}}
+        engines = visible.get("secret") or {}
+        methods = visible.get("auth") or {}
+    auth_mounts = {f"auth/{path}": mount for path, mount in methods.items()}
+    return {**engines, **auth_mounts}
 
 
 def sees_all(client: Client) -> bool:
@@ -86,7 +89,10 @@ def containing(table: Table, path: str) -> str:
 
 def place_of_option(name: str) -> str:
     """Return where a setting belongs that has no effect among a mount's options, or "" for any other name."""
-    return next((place for pattern, place in MISPLACED_OPTIONS if re.fullmatch(pattern, str(name).lower())), "")
+    for pattern, place in MISPLACED_OPTIONS:
+        if re.fullmatch(pattern, str(name).lower()):
+            return place
+    return ""
 
 
 def declared(entry: Entry) -> Fields:
@@ -97,27 +103,29 @@ def declared(entry: Entry) -> Fields:
     data = dict(entry.body)
     for name, value in data.items():
         if name not in FIELDS:
-            hint = (
-                suggestion(name, FIELDS)
-                or "; settings such as default_lease_ttl belong in config, and version belongs in options"
-            )
+            hint = suggestion(name, FIELDS)
+            if not hint:
+                hint = "; settings such as default_lease_ttl belong in config, and version belongs in options"
             raise RaftError(f"{entry.path}: a mount has no field {name}{hint}")
         if name in NESTED and not isinstance(value, dict):
             raise RaftError(f"{entry.path}: {name} must be a dictionary")
     for name in data.get("options", {}):  # Servers store any option, so the comparison cannot find this typing error.
-        if name != "version" and (hint := suggestion(str(name).lower(), ["version"])):
+        hint = suggestion(str(name).lower(), ["version"])
+        if hint and name != "version":
             raise RaftError(f"{entry.path}: a mount has no option {name}{hint}")
     if "config" in data:  # A server lists its own default as 0.
-        data["config"] = {
-            name: 0 if name.endswith("_ttl") and value == "system" else value for name, value in data["config"].items()
-        }
+        config = dict(data["config"])
+        for name, value in data["config"].items():
+            if name.endswith("_ttl") and value == "system":
+                config[name] = 0
+        data["config"] = config
     if version := KV_ALIASES.get(str(data.get("type"))):
         data.update(type="kv", options={**data.get("options", {}), "version": version})
     if "options" in data:  # Servers accept only text here.
-        data["options"] = {
-            name: str(value).lower() if isinstance(value, bool) else str(value)
-            for name, value in data["options"].items()
-        }
+        options = {}
+        for name, value in data["options"].items():
+            options[name] = str(value).lower() if isinstance(value, bool) else str(value)
+        data["options"] = options
     return data
 
 
@@ -127,13 +135,13 @@ def compare(entry: Entry, table: Table) -> Change:
     if not entry.present:
         return Change(entry, mount)
     wanted = {name: value for name, value in _flat(declared(entry)).items() if name not in _flat(entry.write_only)}
-    shown = Entry(entry.path, wanted, entry.write_only)
+    flat_entry = Entry(entry.path, wanted, entry.write_only)
     if mount is None:
-        return Change(shown, None)
+        return Change(flat_entry, None)
     actual = _flat(mount)
     if _kv.version(mount) == 1:
         actual["options.version"] = "1"
-    return Change(shown, actual, values.differing(wanted, actual))
+    return Change(flat_entry, actual, values.differing(wanted, actual))
 
 
 def check(entry: Entry, table: Table) -> None:
@@ -147,8 +155,12 @@ def check(entry: Entry, table: Table) -> None:
                 f"{entry.path} is not mounted, and its entry has no type; add one, such as data: {{type: kv-v2}}"
             )
         return
-    downgrade = ["options.version"] if _kv.version(table[prefix_of(entry)]) == 2 else []
-    if name := next((name for name in change.fields if name in (*FIXED, *downgrade)), ""):
+    fixed_fields = list(FIXED)
+    if _kv.version(table[prefix_of(entry)]) == 2:  # KV cannot be downgraded.
+        fixed_fields.append("options.version")
+    for name in change.fields:
+        if name not in fixed_fields:
+            continue
         raise Refused(
             f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be "
             "changed. Use another path, or remove the mount and its data with state: absent first"
@@ -158,9 +170,9 @@ def check(entry: Entry, table: Table) -> None:
 def apply(client: Client, entry: Entry, table: Table) -> None:
     """Enable a mount if it is missing, and tune the settings that differ."""
     data = declared(entry)
-    config = {
-        name: str(value or 0) if name.endswith("_ttl") else value for name, value in data.get("config", {}).items()
-    }
+    config = {}
+    for name, value in data.get("config", {}).items():
+        config[name] = str(value or 0) if name.endswith("_ttl") else value
     if prefix_of(entry) not in table:
         # Only `tune` accepts it.
         initial = {name: value for name, value in config.items() if name != "user_lockout_config"}
@@ -175,8 +187,11 @@ def apply(client: Client, entry: Entry, table: Table) -> None:
 
 
 def _flat(fields: Fields, prefix: str = "") -> dict[str, t.Any]:
-    found: dict[str, t.Any] = {}
+    flat_fields: dict[str, t.Any] = {}
     for key, value in fields.items():
         name = prefix + LOCKOUT.get(key, key)
-        found.update(_flat(value or {}, f"{name}.") if name in NESTED else {name: value})
-    return found
+        if name in NESTED:
+            flat_fields.update(_flat(value or {}, f"{name}."))
+        else:
+            flat_fields[name] = value
+    return flat_fields

@@ -31,7 +31,9 @@ class Namespace:
     """
 
     def __init__(self, client: Client, waiter: Waiter, wanted: Configuration) -> None:
-        self._leader, self._waiter, self._wanted = client, waiter, wanted
+        self._leader = client
+        self._waiter = waiter
+        self._wanted = wanted
         self._warnings: list[str] = []
         self._run: Run | None = None
         self._changes: list[Change] = []
@@ -40,16 +42,18 @@ class Namespace:
     @property
     def warnings(self) -> list[str]:
         """Return the warnings so far."""
-        below = [
-            f"in the namespace {name}: {text}" for name, child in self._children.items() for text in child.warnings
-        ]
-        return list(dict.fromkeys([*self._warnings, *below]))
+        warnings = list(self._warnings)
+        for name, child in self._children.items():
+            warnings += [f"in the namespace {name}: {text}" for text in child.warnings]
+        return list(dict.fromkeys(warnings))
 
     @property
     def done(self) -> list[Change]:
         """Return the changes that were made, also after an error."""
-        own = self._run.done if self._run else []
-        return [*own, *(_below(name, change) for name, child in self._children.items() for change in child.done)]
+        changes = list(self._run.done) if self._run else []
+        for name, child in self._children.items():
+            changes += [_below(name, change) for change in child.done]
+        return changes
 
     def plan(self) -> list[Change]:
         """Return the changes that are due. Raise RaftError if one of them cannot be made."""
@@ -68,12 +72,14 @@ class Namespace:
                         f"{NAMESPACES}{name} is absent, but other entries are in that namespace; remove them"
                     )
                 continue
-            full = f"{(client.settings.namespace or '').strip('/')}/{name}".lstrip("/")
-            child = self._children[name] = Namespace(
-                Client(client.url, dataclasses.replace(client.settings, namespace=full)), self._waiter, part
-            )
+            parent_path = (client.settings.namespace or "").strip("/")
+            child_path = f"{parent_path}/{name}".lstrip("/")
+            settings = dataclasses.replace(client.settings, namespace=child_path)
+            child = Namespace(Client(client.url, settings), self._waiter, part)
+            self._children[name] = child
             with _naming(name):
-                changes += [_below(name, change) for change in (child.plan() if name in existing else _all_new(part))]
+                child_changes = child.plan() if name in existing else _all_new(part)
+            changes += [_below(name, change) for change in child_changes]
         return changes
 
     def write(self) -> None:
@@ -99,18 +105,17 @@ class Namespace:
     def _namespaces(self, client: Client, table: mounts.Table) -> tuple[set[str], dict[str, bool]]:
         """Return the existing namespaces, if a path may be in one, and whether each declared one is present."""
         wanted = self._wanted
-        declared = {
-            entry.path.removeprefix(NAMESPACES): entry.present
-            for entry in wanted.entries
-            if entry.path.startswith(NAMESPACES)
-        }
-        served = ("sys/", "auth/", *table, *(mounts.prefix_of(entry) for entry in wanted.entries if entry.is_mount))
+        declared = {}
+        for entry in wanted.entries:
+            if entry.path.startswith(NAMESPACES):
+                declared[entry.path.removeprefix(NAMESPACES)] = entry.present
+        declared_mounts = [mounts.prefix_of(entry) for entry in wanted.entries if entry.is_mount]
+        served = ("sys/", "auth/", *table, *declared_mounts)
+        paths = [entry.path for entry in wanted.entries]
+        paths += wanted.prune
+        candidates = {path.partition("/")[0] for path in paths if not f"{path}/".startswith(served)}
         existing = set()
-        for name in {
-            path.partition("/")[0]
-            for path in (*(entry.path for entry in wanted.entries), *wanted.prune)
-            if not f"{path}/".startswith(served)
-        }:
+        for name in candidates:
             with contextlib.suppress(Forbidden, NotFound):
                 if client.get(_kv.quoted(NAMESPACES + name), ok=(200, 204)).body:
                     existing.add(name)
@@ -123,35 +128,45 @@ def _split(wanted: Configuration, names: t.Collection[str]) -> tuple[Configurati
     def within(name: str, path: str) -> str:
         """Return a path relative to the namespace `name`, which is "" for none. Return "" if the path is elsewhere."""
         first, _slash, rest = path.partition("/")
-        return (rest if first == name else "") if first in names and rest else ("" if name else path)
+        if first in names and rest:
+            return rest if first == name else ""
+        return "" if name else path
 
-    def part(name: str) -> Configuration:
-        found = [
-            dataclasses.replace(entry, path=path) for entry in wanted.entries if (path := within(name, entry.path))
-        ]
-        prune, resend = (
-            [path for given in paths if (path := within(name, given))] for paths in (wanted.prune, wanted.resend)
-        )
+    def all_within(name: str, paths: t.Iterable[str]) -> list[str]:
+        relative_paths = [within(name, path) for path in paths]
+        return [path for path in relative_paths if path]
+
+    def part_in(name: str) -> Configuration:
+        own_entries = []
+        for entry in wanted.entries:
+            path = within(name, entry.path)
+            if path:
+                own_entries.append(dataclasses.replace(entry, path=path))
+        prune = all_within(name, wanted.prune)
         if name:  # Only now are the mounts and policies among them recognised.
             with _naming(name):
-                found, prune = entries.parse([entry.as_given() for entry in found]), pruning.parse(prune)
-        return dataclasses.replace(
-            wanted, entries=found, prune=prune, resend=[entries.api_path(path) for path in resend]
-        )
+                own_entries = entries.parse([entry.as_dict() for entry in own_entries])
+                prune = pruning.parse(prune)
+        resend = [entries.api_path(path) for path in all_within(name, wanted.resend)]
+        return dataclasses.replace(wanted, entries=own_entries, prune=prune, resend=resend)
 
-    parts = {name: part(name) for name in sorted(names)}
-    return part(""), {name: found for name, found in parts.items() if found.entries or found.prune}
+    parts = {}
+    for name in sorted(names):
+        part = part_in(name)
+        if part.entries or part.prune:
+            parts[name] = part
+    return part_in(""), parts
 
 
 def _all_new(wanted: Configuration) -> list[Change]:
     """Return the changes in a namespace that does not exist yet. Without its mounts, any object may be a secret."""
-    present = sorted((entry for entry in wanted.entries if entry.present), key=lambda entry: not entry.is_mount)
-    return [
-        mounts.compare(entry, {})
-        if entry.is_mount
-        else Change(entry, None, secret=not entry.path.startswith(("sys/", "auth/")))
-        for entry in present
-    ]
+    present = [entry for entry in wanted.entries if entry.present]
+    changes = [mounts.compare(entry, {}) for entry in present if entry.is_mount]
+    for entry in present:
+        if not entry.is_mount:
+            may_be_secret = not entry.path.startswith(("sys/", "auth/"))
+            changes.append(Change(entry, None, secret=may_be_secret))
+    return changes
 
 
 def _below(name: str, change: Change) -> Change:

@@ -86,7 +86,8 @@ def check(entry: Entry, table: mounts.Table) -> None:
         )
     if root_ca.mount_of(entry, table):
         root_ca.check(entry, prefix)
-    version, rest = _kv.version(table.get(prefix, {})), entry.path[len(prefix) :]
+    version = _kv.version(table.get(prefix, {}))
+    rest = entry.path[len(prefix) :]
     if version == 2 and rest.split("/")[0] not in KV2_SECTIONS:
         raise RaftError(
             f"{prefix} is a KV version 2 mount, so the secret's path is {prefix}data/{rest}, with its keys in data.data"
@@ -96,7 +97,9 @@ def check(entry: Entry, table: mounts.Table) -> None:
             f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: "
             "VALUE}}"
         )
-    if not version and (name := next((name for name in SECRET_FIELDS if name in entry.data), "")):
+    secret_fields = [name for name in SECRET_FIELDS if name in entry.data]
+    if secret_fields and not version:
+        name = secret_fields[0]
         raise RaftError(
             f"{name} of {entry.path} is a secret that the server never returns; move it from data to write_only"
         )
@@ -123,24 +126,26 @@ def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -
     if actual is not None and identity.kind_of(entry):
         return identity.compare(client, entry, actual)
     if is_secret(entry, table):
-        return Change(
-            entry, actual, _secret_differences(entry, actual, table) if actual is not None else (), secret=True
-        )
-    if actual is not None and "role_id" in entry.data and "role_id" not in actual and entry.path.startswith("auth/"):
-        actual = {**actual, **(read(client, waiter, f"{entry.path}/role-id") or {})}  # AppRole returns it only there.
+        differing = _secret_differences(entry, actual, table) if actual is not None else ()
+        return Change(entry, actual, differing, secret=True)
+    if actual is None:
+        return Change(entry, None)
+    if "role_id" in entry.data and "role_id" not in actual and entry.path.startswith("auth/"):
+        role_id_fields = read(client, waiter, f"{entry.path}/role-id") or {}  # AppRole returns it only there.
+        actual = {**actual, **role_id_fields}
     # A database's connection is returned one level deeper.
-    if actual is not None and isinstance(actual.get("connection_details"), dict):
+    if isinstance(actual.get("connection_details"), dict):
         actual = {**actual["connection_details"], **actual}
-    return Change(entry, actual, values.differing(entry.data, actual) if actual is not None else ())
+    return Change(entry, actual, values.differing(entry.data, actual))
 
 
 def _source(entry: Entry, table: mounts.Table) -> str:
     """Return the path that returns the fields of an entry. The settings of a transit key are returned with the key."""
     prefix = mounts.containing(table, entry.path)
-    of_key = table.get(prefix, {}).get("type") == "transit" and re.fullmatch(
-        r"keys/[^/]+/config", entry.path[len(prefix) :]
-    )
-    return entry.path.removesuffix("/config") if of_key and entry.present else entry.path
+    is_transit = table.get(prefix, {}).get("type") == "transit"
+    if is_transit and entry.present and re.fullmatch(r"keys/[^/]+/config", entry.path[len(prefix) :]):
+        return entry.path.removesuffix("/config")
+    return entry.path
 
 
 def is_secret(entry: Entry, table: mounts.Table) -> bool:
@@ -152,17 +157,17 @@ def is_secret(entry: Entry, table: mounts.Table) -> bool:
 
 def generates_key(entry: Entry, table: mounts.Table) -> bool:
     """Return whether every write of an entry generates a new key."""
-    prefix, body = mounts.containing(table, entry.path), entry.body
+    prefix = mounts.containing(table, entry.path)
+    body = entry.body
     if root_ca.mount_of(entry, table):
         return True
-    if (
-        table.get(prefix, {}).get("type") == "ssh"
-        and entry.path == f"{prefix}config/ca"
-        and "generate_signing_key" not in body
-    ):
+    is_ssh_ca = table.get(prefix, {}).get("type") == "ssh" and entry.path == f"{prefix}config/ca"
+    if is_ssh_ca and "generate_signing_key" not in body:
         return not body.get("private_key")
-    asked = (values.same(name, value, True) for name, value in body.items() if GENERATES.fullmatch(str(name)))
-    return not is_secret(entry, table) and any(asked)
+    if is_secret(entry, table):
+        return False
+    switches = [name for name in body if GENERATES.fullmatch(str(name))]
+    return any(values.same(name, body[name], True) for name in switches)
 
 
 def reset_fields(before: Change, after: Fields, table: mounts.Table) -> Fields:
@@ -170,7 +175,8 @@ def reset_fields(before: Change, after: Fields, table: mounts.Table) -> Fields:
 
     It replaces a whole PKI or SSH role.
     """
-    entry, prefix = before.entry, mounts.containing(table, before.entry.path)
+    entry = before.entry
+    prefix = mounts.containing(table, before.entry.path)
     if table.get(prefix, {}).get("type") not in ("pki", "ssh") or not entry.path.startswith(f"{prefix}roles/"):
         return {}
     undeclared = {name: value for name, value in (before.actual or {}).items() if name not in entry.body}
@@ -181,13 +187,15 @@ def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> li
     """Return the fields of a KV secret that differ. KV stores values unchanged, so they are compared exactly."""
     if _kv.version(table[mounts.containing(table, entry.path)]) == 1:
         return [name for name, value in entry.data.items() if name not in actual or actual[name] != value]
-    stored, wanted = actual.get("data") or {}, entry.data.get("data") or {}
+    stored = actual.get("data") or {}
+    wanted = entry.data.get("data") or {}
     undeclared = "data" in entry.data and set(stored) - set(entry.body["data"])
-    return (
-        ["data"]
-        if undeclared or any(key not in stored or stored[key] != value for key, value in wanted.items())
-        else []
-    )
+    if undeclared:
+        return ["data"]
+    for key, value in wanted.items():
+        if key not in stored or stored[key] != value:
+            return ["data"]
+    return []
 
 
 def listed_fields(client: Client, path: str) -> list[str]:
@@ -207,9 +215,11 @@ def check_spelling(client: Client, entry: Entry) -> None:
     """
     listed = listed_fields(client, entry.path)
     for name in identity.api_fields(entry).body:
-        if name not in listed and (hint := suggestion(name, listed, TYPO_SIMILARITY)):
+        if name in listed:
+            continue
+        if hint := suggestion(name, listed, TYPO_SIMILARITY):
             raise RaftError(f"{entry.path} has no field {name}{hint}")
-        if listed and name not in listed and name in entry.write_only and entry.path.startswith("auth/"):
+        if listed and name in entry.write_only and entry.path.startswith("auth/"):
             raise RaftError(f"{entry.path} has no field {name}; check its spelling")
 
 
@@ -219,7 +229,8 @@ def write(client: Client, waiter: Waiter, change: Change, table: mounts.Table) -
     if identity.kind_of(entry):
         identity.write(client, entry, table)
         return
-    path, body = _kv.quoted(entry.path), {name: value for name, value in entry.body.items() if name != SENT_TO}
+    path = _kv.quoted(entry.path)
+    body = {name: value for name, value in entry.body.items() if name != SENT_TO}
     try:
         request(waiter, lambda: client.put(path, body))
     except ApiError as exc:
@@ -230,12 +241,13 @@ def write(client: Client, waiter: Waiter, change: Change, table: mounts.Table) -
 
 def _check_and_set(client: Client, change: Change) -> Fields:
     """Return the fields that let a write succeed only if the object is still at the version that was compared."""
-    path, actual = change.entry.path, change.actual or {}
+    path = change.entry.path
+    actual = change.actual or {}
     if path.startswith("sys/"):
         return {"cas": actual.get("version", -1)}
     if not change.secret:
         return {"metadata_cas": actual.get("current_metadata_version", 0)}
     if not actual:  # A deleted secret has a version too.
-        found = client.get(_kv.quoted(path), ok=(200, 404))
-        actual = found.data if found.status == 404 else {}
+        response = client.get(_kv.quoted(path), ok=(200, 404))
+        actual = response.data if response.status == 404 else {}
     return {"options": {"cas": (actual.get("metadata") or {}).get("version", 0)}}

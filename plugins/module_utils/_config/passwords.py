@@ -19,14 +19,14 @@ _PASSWORD = re.compile(
 
 def found_in(text: str) -> list[str]:
     """Return the passwords in a text."""
-    return [found[found.lastindex or 0] for found in _PASSWORD.finditer(text)]
+    return [match[match.lastindex or 0] for match in _PASSWORD.finditer(text)]
 
 
 def replaced(text: str, mask: str) -> str:
     """Return a text with `mask` in place of each password."""
 
-    def masked(found: re.Match[str]) -> str:
-        begin, end = found.span(found.lastindex or 0)
-        return text[found.start() : begin] + mask + text[end : found.end()]
+    def masked(match: re.Match[str]) -> str:
+        begin, end = match.span(match.lastindex or 0)
+        return text[match.start() : begin] + mask + text[end : match.end()]
 
     return _PASSWORD.sub(masked, text)

@@ -28,20 +28,22 @@ REFUSED = (
 )
 
 
-def parse(given: t.Iterable[t.Any]) -> list[str]:
+def parse(raw_paths: t.Iterable[t.Any]) -> list[str]:
     """Return the paths to prune. Raise RaftError for one that must not be pruned."""
-    paths = list(dict.fromkeys(map(api_path, given)))
+    paths = list(dict.fromkeys(map(api_path, raw_paths)))
     for path in paths:
-        if reason := next((reason for pattern, reason in REFUSED if re.fullmatch(pattern, path)), ""):
-            raise RaftError(f"{path} cannot be pruned: {reason}")
+        for pattern, reason in REFUSED:
+            if re.fullmatch(pattern, path):
+                raise RaftError(f"{path} cannot be pruned: {reason}")
     return paths
 
 
 def undeclared(
     client: Client, waiter: Waiter, directory: str, entries: t.Sequence[Entry], table: mounts.Table
 ) -> list[str]:
-    """Return the paths below `directory` that no entry names, except for built-in objects and those of the
-    playbooks.
+    """Return the paths below `directory` that no entry names.
+
+    Built-in objects and those of the playbooks are left out.
     """
     prefix = mounts.containing(table, directory)
     version = _kv.version(table.get(prefix, {}))
@@ -59,26 +61,32 @@ def undeclared(
         named |= {path.rpartition("/")[0] for path in named}
     if directory == POLICIES:
         named |= {f"{POLICIES}/{name}" for name in BUILT_IN_POLICIES}
-    found = _below(client, waiter, directory)
-    return [
-        path for path in found if spelling(path) not in named and not path.rpartition("/")[2].startswith(OWN_PREFIX)
-    ]
+    undeclared_paths = []
+    for path in _below(client, waiter, directory):
+        belongs_to_playbooks = path.rpartition("/")[2].startswith(OWN_PREFIX)
+        if spelling(path) not in named and not belongs_to_playbooks:
+            undeclared_paths.append(path)
+    return undeclared_paths
 
 
 def own_policies(client: Client) -> set[str]:
     """Return the paths of the policies of the client's token. Deleting one could lock the operator out."""
     with contextlib.suppress(Forbidden):
         token = client.get("auth/token/lookup-self").data
-        return {
-            f"{POLICIES}/{name}" for name in (*(token.get("policies") or ()), *(token.get("identity_policies") or ()))
-        }
+        names = list(token.get("policies") or ())
+        names += token.get("identity_policies") or ()
+        return {f"{POLICIES}/{name}" for name in names}
     return set()
 
 
 def _below(client: Client, waiter: Waiter, directory: str) -> list[str]:
     """Return the paths of all objects below `directory`, including those in folders."""
-    found: list[str] = []
-    for key in (objects.read(client, waiter, directory, "?list=true") or {}).get("keys") or ():
+    paths: list[str] = []
+    listing = objects.read(client, waiter, directory, "?list=true") or {}
+    for key in listing.get("keys") or ():
         path = f"{directory}/{key}"
-        found += _below(client, waiter, path.rstrip("/")) if key.endswith("/") else [path]
-    return found
+        if key.endswith("/"):
+            paths += _below(client, waiter, path.rstrip("/"))
+        else:
+            paths.append(path)
+    return paths

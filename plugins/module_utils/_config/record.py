@@ -32,7 +32,8 @@ class Record:
     """The record of the cluster or namespace that `client` talks to. `table` has its mounts."""
 
     def __init__(self, client: Client, table: mounts.Table) -> None:
-        self._client, self._mount = client, table.get(MOUNT)
+        self._client = client
+        self._mount = table.get(MOUNT)
         stored: t.Mapping[str, str] = {}
         if self._mount:
             # Only a run that needs the record needs a permission for it.
@@ -44,14 +45,14 @@ class Record:
 
     def _hash(self, change: Change, name: str) -> str:
         wanted = change.entry.data
-        both = [
+        hashed_parts = [
             self._salt,
             change.entry.path,
             name,
             wanted.get(name),
             spelling.stored_forms(name, wanted, change.actual or {}),
         ]
-        return hashlib.sha256(json.dumps(both, sort_keys=True, default=str).encode()).hexdigest()[:24]
+        return hashlib.sha256(json.dumps(hashed_parts, sort_keys=True, default=str).encode()).hexdigest()[:24]
 
     def knows(self, path: str) -> bool:
         """Return whether any field of an object is noted."""
@@ -68,18 +69,16 @@ class Record:
         if not known or change.actual is None or not change.entry.present:
             return change
         # A field that the server does not return looks equal once the entry empties it.
-        unseen = [
-            name
-            for name in known
-            if name in change.entry.data and name not in change.actual and name not in change.fields
-        ]
-        return dataclasses.replace(
-            change, fields=[name for name in (*change.fields, *unseen) if not self.has(change, name)]
-        )
+        omitted = [name for name in known if name in change.entry.data and name not in change.actual]
+        candidates = list(change.fields)
+        candidates += [name for name in omitted if name not in change.fields]
+        differing = [name for name in candidates if not self.has(change, name)]
+        return dataclasses.replace(change, fields=differing)
 
     def keep(self, change: Change, names: t.Iterable[str]) -> None:
         """Note that an object has just been written, and that these fields of it are in place although they differ."""
-        path, hashes = change.entry.path, {name: self._hash(change, name) for name in names}
+        path = change.entry.path
+        hashes = {name: self._hash(change, name) for name in names}
         if hashes != self._hashes.get(path, {}):
             self._hashes[path] = hashes
             self._changed.append(path)
@@ -89,17 +88,17 @@ class Record:
         if not self._changed:
             return
         text = json.dumps({path: hashes for path, hashes in self._hashes.items() if hashes}, separators=(",", ":"))
-        why = f"the server does not return {self._changed[0]} as it is declared, which must be noted in {PATH}"
+        reason = f"the server does not return {self._changed[0]} as it is declared, which must be noted in {PATH}"
         if self._mount and self._mount.get("description") != DESCRIPTION:
-            raise Refused(f"{why}, but {MOUNT} is a mount of your own. Move it")
+            raise Refused(f"{reason}, but {MOUNT} is a mount of your own. Move it")
         if len(text) > MAX_CHARACTERS:
-            raise Refused(f"{why}, but that record is full. Declare more values as the server returns them")
+            raise Refused(f"{reason}, but that record is full. Declare more values as the server returns them")
         try:
             if not self._mount:
                 self._client.put(f"sys/mounts/{MOUNT.rstrip('/')}", {"type": "kv", "description": DESCRIPTION})
                 self._mount = {"description": DESCRIPTION}
             self._client.put(PATH, {"salt": self._salt, "hashes": text})
         except Forbidden as exc:
-            exc.args = (f"{why}; {exc}",)
+            exc.args = (f"{reason}; {exc}",)
             raise
         self._changed.clear()

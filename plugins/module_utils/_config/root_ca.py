@@ -22,7 +22,10 @@ SIMILAR = re.compile(r"(root/(generate|rotate)|issuers/generate/root)/[^/]+")
 def mount_of(entry: Entry, table: mounts.Table) -> str:
     """Return the mount in which an entry generates a root CA, or "" for any other entry."""
     prefix = mounts.containing(table, entry.path)
-    return prefix if table.get(prefix, {}).get("type") == "pki" and SIMILAR.fullmatch(entry.path[len(prefix) :]) else ""
+    is_pki = table.get(prefix, {}).get("type") == "pki"
+    if is_pki and SIMILAR.fullmatch(entry.path[len(prefix) :]):
+        return prefix
+    return ""
 
 
 def check(entry: Entry, mount: str) -> None:
@@ -42,16 +45,16 @@ def compare(read: t.Callable[[str, str], Fields | None], entry: Entry, mount: st
     The CA is missing only if the mount has no issuer at all, so that a changed name generates no other one.
     """
     changes = []
-    for reference, about in ((read(f"{mount}issuers/", "?list=true") or {}).get("key_info") or {}).items():
+    listing = read(f"{mount}issuers/", "?list=true") or {}
+    issuers = listing.get("key_info") or {}
+    for reference, issuer in issuers.items():
         path = f"{mount}issuer/{reference}/json"
         try:
-            certificate = x509.load_all((read(path, "") or {}).get("certificate", "").encode())[0]
-            actual = {"issuer_name": about.get("issuer_name") or "", "common_name": x509.common_name(certificate)}
+            response = read(path, "") or {}
+            certificate = x509.load_all(response.get("certificate", "").encode())[0]
+            actual = {"issuer_name": issuer.get("issuer_name") or "", "common_name": x509.common_name(certificate)}
         except ValueError as exc:
             raise RaftError(f"the certificate in {path} cannot be read: {exc}") from None
-        changes.append(
-            Change(
-                entry, actual, [name for name, value in actual.items() if str(entry.data.get(name) or value) != value]
-            )
-        )
+        differing = [name for name, value in actual.items() if str(entry.data.get(name) or value) != value]
+        changes.append(Change(entry, actual, differing))
     return min(changes, key=lambda change: len(change.fields), default=Change(entry, None))

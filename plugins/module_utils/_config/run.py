@@ -38,7 +38,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.record impor
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import OutcomeUnknown, RaftError, Refused
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
-SHOWN_CHARACTERS = 200
+EXCERPT_CHARACTERS = 200
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
 # The mount types whose names ignore case.
 CASELESS = ("userpass", "approle", "token", "jwt", "oidc", "kubernetes", "identity")
@@ -57,8 +57,13 @@ class Run:
     """
 
     def __init__(self, client: ConfigClient, waiter: Waiter, wanted: Configuration, table: mounts.Table) -> None:
-        self.client, self.waiter, self.wanted, self._table = client, waiter, wanted, table
-        self.entries, self.prune, self.warnings = wanted.entries, wanted.prune, client.warnings
+        self.client = client
+        self.waiter = waiter
+        self.wanted = wanted
+        self._table = table
+        self.entries = wanted.entries
+        self.prune = wanted.prune
+        self.warnings = client.warnings
         self.done: list[Change] = []
         self._record = Record(client, table)
         self._declared = {entry.path: entry for entry in wanted.entries}
@@ -83,15 +88,12 @@ class Run:
         self._check_names(future)
         identity.check(self.client, self._objects, future)
         self._check_absent()
-        of_mounts = [
-            change for change in (mounts.compare(entry, self._table) for entry in self._mounts) if change.is_due
-        ]
-        changes = [
-            *(change for change in of_mounts if change.entry.present),
-            *self._due_objects(future),
-            *self._pruned(future),
-            *(change for change in of_mounts if not change.entry.present),
-        ]
+        comparisons = [mounts.compare(entry, self._table) for entry in self._mounts]
+        mount_changes = [change for change in comparisons if change.is_due]
+        changes = [change for change in mount_changes if change.entry.present]
+        changes += self._due_objects(future)
+        changes += self._pruned(future)
+        changes += [change for change in mount_changes if not change.entry.present]
         self._check_spelling(changes, future)
         removed = [change.entry.path for change in changes if destroys_data(change.entry)]
         if removed and not self.wanted.allow_unmount:
@@ -100,22 +102,25 @@ class Run:
                 "playbooks: holdfast_confirm=NAME, with the name of the cluster)"
             )
         # Creating an object needs `create` on some paths and `update` on others, so only the server can judge that.
-        existing = [
-            change.entry
-            for change in changes
-            if change.actual is not None and not (change.entry.is_mount and change.entry.present)
-        ]
-        capabilities.check(
-            self.client,
-            {entry.path: capabilities.UPDATE if entry.present else capabilities.DELETE for entry in existing},
-        )
+        needs = {}
+        for change in changes:
+            if change.actual is None:
+                continue
+            if not change.entry.present:
+                needs[change.entry.path] = capabilities.DELETE
+            elif not change.entry.is_mount:
+                needs[change.entry.path] = capabilities.UPDATE
+        capabilities.check(self.client, needs)
         return changes
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""
         enabled = {change.entry.path for change in changes if change.entry.is_mount and change.entry.present}
         for entry in self._mounts:
-            if entry.path in enabled and entry.present and (change := mounts.compare(entry, self._table)).is_due:
+            if entry.path not in enabled or not entry.present:
+                continue
+            change = mounts.compare(entry, self._table)
+            if change.is_due:
                 mounts.apply(self.client, entry, self._table)
                 self.done.append(change)
                 self._table = mounts.read_table(self.client)
@@ -171,8 +176,11 @@ class Run:
         for entry in self._mounts:
             prefix = mounts.prefix_of(entry)
             if entry.present:
-                old, new = table.get(prefix, {}), mounts.declared(entry)
-                table[prefix] = {**old, **new, "options": {**(old.get("options") or {}), **new.get("options", {})}}
+                old = table.get(prefix, {})
+                new = mounts.declared(entry)
+                options = dict(old.get("options") or {})
+                options.update(new.get("options", {}))
+                table[prefix] = {**old, **new, "options": options}
             else:
                 table.pop(prefix, None)
         return table
@@ -182,23 +190,21 @@ class Run:
 
         Raise RaftError if the token may just be unable to see that mount.
         """
-        absent = {
-            entry.path: mounts.prefix_of(entry) if entry.is_mount else entry.path
-            for entry in self.entries
-            if not entry.present
-        }
-        unseen = [
-            path
-            for path, below in absent.items()
-            if not (mounts.containing(self._table, below) or below.startswith(BUILT_IN))
-        ]
-        if unseen and not mounts.sees_all(self.client):
+        absent = {}
+        for entry in self.entries:
+            if not entry.present:
+                absent[entry.path] = mounts.prefix_of(entry) if entry.is_mount else entry.path
+        unserved = []
+        for path, location in absent.items():
+            if not mounts.containing(self._table, location) and not location.startswith(BUILT_IN):
+                unserved.append(path)
+        if unserved and not mounts.sees_all(self.client):
             raise RaftError(
-                f"this token cannot tell whether {unseen[0]} exists; give it a policy with read on sys/mounts and "
+                f"this token cannot tell whether {unserved[0]} exists; give it a policy with read on sys/mounts and "
                 "sys/auth"
             )
         declared: mounts.Table = {mounts.prefix_of(entry): {} for entry in self._mounts}
-        for path in unseen:
+        for path in unserved:
             if not mounts.containing(declared, absent[path]):
                 self.warnings.append(
                     f"no mount serves {path}, so nothing is deleted there; check its spelling, or remove its entry"
@@ -206,11 +212,14 @@ class Run:
 
     def _check_names(self, table: mounts.Table) -> None:
         """Raise RaftError if two entries differ only in case where the server does not distinguish them."""
-        seen: dict[str, str] = {}
+        first_spellings: dict[str, str] = {}
         for entry in self._objects:
             prefix = mounts.containing(table, entry.path)
             ignores_case = entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in CASELESS
-            if ignores_case and (first := seen.setdefault(prefix + entry.path.lower(), entry.path)) != entry.path:
+            if not ignores_case:
+                continue
+            first = first_spellings.setdefault(prefix + entry.path.lower(), entry.path)
+            if first != entry.path:
                 raise RaftError(
                     f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them"
                 )
@@ -222,7 +231,11 @@ class Run:
         """
         written = [self._declared[change.entry.path] for change in changes if change.entry.present]
         entries = [entry for entry in written if not (entry.is_mount or objects.is_secret(entry, table))]
-        for entry in {(entry.path.rpartition("/")[0], *entry.body): entry for entry in reversed(entries)}.values():
+        samples = {}
+        for entry in reversed(entries):
+            directory = entry.path.rpartition("/")[0]
+            samples[(directory, *entry.body)] = entry
+        for entry in samples.values():
             if self._is_served(entry.path, table):
                 objects.check_spelling(self.client, entry)
 
@@ -241,7 +254,8 @@ class Run:
 
         Raise Refused if that would replace a generated key without consent.
         """
-        entry, resent = change.entry, self.wanted.resend_all and bool(change.entry.write_only)
+        entry = change.entry
+        resent = self.wanted.resend_all and bool(change.entry.write_only)
         if entry.path in self.wanted.resend:
             return True
         if change.actual is None or not entry.present or not objects.generates_key(entry, table):
@@ -281,8 +295,11 @@ class Run:
             return [self._settled(self._compare(client, entry, table), table) for entry in entries[first::count]]
 
         count = min(CONNECTIONS, len(entries) // CONNECTIONS + 1)
-        found = {change.entry.path: change for share in for_each(range(count), compare_share) for change in share}
-        return [found[entry.path] for entry in entries]
+        changes_by_path = {}
+        for share in for_each(range(count), compare_share):
+            for change in share:
+                changes_by_path[change.entry.path] = change
+        return [changes_by_path[entry.path] for entry in entries]
 
     def _pruned(self, table: mounts.Table) -> list[Change]:
         """Return the deletions of undeclared objects."""
@@ -296,11 +313,11 @@ class Run:
                 raise RaftError(
                     f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune"
                 )
-        own = pruning.own_policies(self.client) if POLICIES in self.prune else set()
-        self.warnings += [
-            f"{path} is not pruned, because the token of this run has that policy" for path in paths if path in own
-        ]
-        return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own]
+        own_policies = pruning.own_policies(self.client) if POLICIES in self.prune else set()
+        for path in paths:
+            if path in own_policies:
+                self.warnings.append(f"{path} is not pruned, because the token of this run has that policy")
+        return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own_policies]
 
     def _write(self, change: Change) -> None:
         """Write an object, and record the fields that the server has accepted in a form of its own."""
@@ -309,67 +326,73 @@ class Run:
         entry = self._declared[change.entry.path]
         if objects.is_secret(entry, self._table):
             return
-        after, listed = (
-            self._compare(self.client, entry, self._table),
-            functools.partial(objects.listed_fields, self.client, entry.path),
-        )
+        after = self._compare(self.client, entry, self._table)
         actual = after.actual or {}
         if reset := objects.reset_fields(change, actual, self._table):
-            earlier = ", ".join(f"{name} (was {_shown(value)})" for name, value in sorted(reset.items()))
+            earlier = ", ".join(f"{name} (was {_excerpt(value)})" for name, value in sorted(reset.items()))
             self.warnings.append(
                 f"{entry.path}: the write has reset {earlier}. Declare the fields that you want to keep"
             )
-        accepted = [
-            name
-            for name in after.fields
-            if name == objects.SENT_TO
-            or self._record.has(after, name)
-            or (name not in identity.NAMED and spelling.is_accepted(name, change.actual, after, listed))
-        ]
-        if objects.SENT_TO in actual:  # Nothing can be read back, so only the help can tell a mistyped field.
-            accepted += [name for name in after.fields if name in listed()]
+        accepted = self._accepted_fields(change, after)
         for name in accepted:
-            if name in actual and not (
-                after.secret
-                or self._record.has(after, name)
-                or spelling.resembles(after.entry.data[name], actual[name])
-            ):
-                self.warnings.append(f"{entry.path}: the server has stored {name} as {_shown(actual[name])}")
+            if name not in actual or after.secret or self._record.has(after, name):
+                continue
+            if not spelling.resembles(after.entry.data[name], actual[name]):
+                self.warnings.append(f"{entry.path}: the server has stored {name} as {_excerpt(actual[name])}")
         self._record.keep(after, accepted)
+
+    def _accepted_fields(self, before: Change, after: Change) -> list[str]:
+        """Return the fields that the server has accepted, although they still differ after the write."""
+        listed = functools.partial(objects.listed_fields, self.client, before.entry.path)
+
+        def is_accepted(name: str) -> bool:
+            if name == objects.SENT_TO or self._record.has(after, name):
+                return True
+            return name not in identity.NAMED and spelling.is_accepted(name, before.actual, after, listed)
+
+        accepted = [name for name in after.fields if is_accepted(name)]
+        if after.actual and objects.SENT_TO in after.actual:
+            # Nothing can be read back, so only the help can tell a mistyped field.
+            accepted += [name for name in after.fields if name in listed()]
+        return accepted
 
     def _verify(self) -> None:
         """Read everything again.
 
         Raise RaftError if an object still differs, since it would otherwise change on every run.
         """
-        changes = [*(mounts.compare(entry, self._table) for entry in self._mounts), *self._compare_objects(self._table)]
-        faults = [fault for change in changes if change.entry.present and change.is_due for fault in mismatches(change)]
-        if faults:
-            listed = " ".join(fault if fault.endswith("?") else f"{fault}." for fault in faults)
-            raise RaftError(f"the server accepted the configuration, but did not store it as written. {listed}")
+        changes = [mounts.compare(entry, self._table) for entry in self._mounts]
+        changes += self._compare_objects(self._table)
+        errors = []
+        for change in changes:
+            if change.entry.present and change.is_due:
+                errors += mismatches(change)
+        if errors:
+            details = " ".join(error if error.endswith("?") else f"{error}." for error in errors)
+            raise RaftError(f"the server accepted the configuration, but did not store it as written. {details}")
 
 
 def mismatches(change: Change) -> list[str]:
     """Explain each field that differs although it was just written."""
-    path, actual = change.entry.path, change.actual
+    path = change.entry.path
+    actual = change.actual
     if actual is None:
         return [f"{path} does not exist after it was written, so it may be an action and not an object"]
-    found = []
+    messages = []
     for name in change.fields:
         if objects.SENT_TO in actual:
-            found.append(f"{path} has no field {name}; check its spelling")
+            messages.append(f"{path} has no field {name}; check its spelling")
         elif change.secret:
-            found.append(f"{path}: {name} differs, so another entry or client may write it too")
+            messages.append(f"{path}: {name} differs, so another entry or client may write it too")
         elif name in actual:
-            found.append(f"{path}: {name} is {_shown(actual[name])} on the server; write it that way")
+            messages.append(f"{path}: {name} is {_excerpt(actual[name])} on the server; write it that way")
         else:
-            hint = (
-                suggestion(name, actual)
-                or "; check its spelling, or move it to write_only if the server never returns it"
-            )
-            found.append(f"{path} has no field {name}{hint}")
-    return found
+            hint = suggestion(name, actual)
+            if not hint:
+                hint = "; check its spelling, or move it to write_only if the server never returns it"
+            messages.append(f"{path} has no field {name}{hint}")
+    return messages
 
 
-def _shown(value: t.Any) -> str:
-    return json.dumps(value)[:SHOWN_CHARACTERS]
+def _excerpt(value: t.Any) -> str:
+    return json.dumps(value)[:EXCERPT_CHARACTERS]

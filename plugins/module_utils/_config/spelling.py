@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.entries impo
 
 MASK = re.compile(r"x{5,}|\*{3,}|<redacted>")
 LEFT_TO_THE_SERVER = ("system", "default")
+BOOLEAN_DIGITS = {"true": "1", "false": "0"}
 # A part of the name of a field that restricts.
 LIMIT = re.compile(r"cidr|ttl|period|bound|allowed|denied|max_|num_uses|policies")
 CREATED_ONCE = re.compile(r".+/keys/[^/]+")  # A write to an existing key changes none of its settings.
@@ -25,16 +26,20 @@ CREATED_ONCE = re.compile(r".+/keys/[^/]+")  # A write to an existing key change
 
 def _words(value: t.Any) -> set[str]:
     """Return the parts of a value, regardless of their case, order and container."""
+    words = set()
     if isinstance(value, dict):
-        return {
-            f"{key}={word}".lower() if word else str(key).lower()
-            for key, item in value.items()
-            for word in _words(item) or [""]
-        }
-    if isinstance(value, list):
-        return {word for item in value for word in _words(item)}
-    text = "" if value is None else str(value).lower()
-    return {{"true": "1", "false": "0"}.get(word, word) for word in map(str.strip, text.split(",")) if word}
+        for key, item in value.items():
+            for word in _words(item) or [""]:
+                pair = f"{key}={word}" if word else str(key)
+                words.add(pair.lower())
+    elif isinstance(value, list):
+        for item in value:
+            words.update(_words(item))
+    elif value is not None:
+        for part in str(value).lower().split(","):
+            if word := part.strip():
+                words.add(BOOLEAN_DIGITS.get(word, word))
+    return words
 
 
 def resembles(wanted: t.Any, actual: t.Any) -> bool:
@@ -45,19 +50,21 @@ def resembles(wanted: t.Any, actual: t.Any) -> bool:
 
 
 def stored_forms(name: str, wanted: Fields, actual: Fields) -> Fields:
-    """Return the fields in which the server keeps the declared field `name`: that of the same name, or else those with
-    its value.
+    """Return the fields in which the server keeps the declared field `name`.
+
+    That is the field of the same name, or else those with its value.
     """
     if name in actual:
         return {name: actual[name]}
     if isinstance(wanted.get(name), bool) or values.is_empty(wanted.get(name)):
         return {}
-    others = {other: value for other, value in actual.items() if other not in wanted}
-    return {
-        other: value
-        for other, value in others.items()
-        if resembles(wanted[name], value) or values.same(name, wanted[name], value)
-    }
+    forms = {}
+    for field, value in actual.items():
+        if field in wanted:
+            continue
+        if resembles(wanted[name], value) or values.same(name, wanted[name], value):
+            forms[field] = value
+    return forms
 
 
 def is_accepted(name: str, before: Fields | None, after: Change, listed: t.Callable[[], t.Collection[str]]) -> bool:
@@ -65,15 +72,19 @@ def is_accepted(name: str, before: Fields | None, after: Change, listed: t.Calla
 
     `before` is the object before that write, and `listed` returns the fields in the help of its path.
     """
-    path, wanted, actual = after.entry.path, after.entry.data[name], after.actual or {}
+    path = after.entry.path
+    wanted = after.entry.data[name]
+    actual = after.actual or {}
     forms = stored_forms(name, after.entry.data, actual)
     has_acted = any(before is None or before.get(field) != value for field, value in forms.items())
     if name not in actual:
         is_own_name = name.endswith("name") and str(wanted).lower() == path.rpartition("/")[2].lower()
         is_instruction = not LIMIT.search(name)  # A limit that no read shows is not enforced.
-        return (
-            is_own_name or (has_acted and before is not None) or ((bool(forms) or is_instruction) and name in listed())
-        )
+        if is_own_name or (has_acted and before is not None):
+            return True
+        if forms or is_instruction:
+            return name in listed()
+        return False
     if isinstance(actual[name], bool):
         return False
     if not isinstance(actual[name], (list, dict)) and (values.is_empty(wanted) or wanted in LEFT_TO_THE_SERVER):
@@ -81,4 +92,6 @@ def is_accepted(name: str, before: Fields | None, after: Change, listed: t.Calla
     if isinstance(actual[name], (int, float)):
         return False
     is_overridden = any(other != name and resembles(value, actual[name]) for other, value in after.entry.data.items())
-    return resembles(wanted, actual[name]) or (has_acted and not (is_overridden or values.is_empty(actual[name])))
+    if resembles(wanted, actual[name]):
+        return True
+    return has_acted and not is_overridden and not values.is_empty(actual[name])

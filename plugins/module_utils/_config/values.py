@@ -55,10 +55,10 @@ def same(name: str, wanted: t.Any, actual: t.Any) -> bool:
     if isinstance(actual, list):
         return _same_items(name, wanted, actual)
     if isinstance(actual, dict):
-        given = _mapping(wanted)
+        wanted_mapping = _mapping(wanted)
         if name == "bound_claims":  # Servers store it unchanged, and a claim matches only a value of its own type.
-            return given == actual
-        return given is not None and _same_mapping(given, actual)
+            return wanted_mapping == actual
+        return wanted_mapping is not None and _same_mapping(wanted_mapping, actual)
     return _same_text(name, wanted, str(actual))
 
 
@@ -88,9 +88,9 @@ def _same_mapping(wanted: Fields, actual: Fields) -> bool:
         return False
     for key in set(wanted) & set(actual):  # Servers do not split text at commas here.
         pair = (wanted[key], actual[key])
-        if any(isinstance(value, list) for value in pair) and any(
-            isinstance(value, str) and "," in value for value in pair
-        ):
+        has_list = any(isinstance(value, list) for value in pair)
+        has_commas = any(isinstance(value, str) and "," in value for value in pair)
+        if has_list and has_commas:
             return False
     return not differing(wanted, actual) and all(is_empty(actual[key]) for key in set(actual) - set(wanted))
 
@@ -119,12 +119,23 @@ def _same_items(name: str, wanted: t.Any, actual: t.Sequence[t.Any]) -> bool:
     Database statements keep their order.
     """
     if name.endswith("_statements"):
-        return [_text(item) for item in (wanted if isinstance(wanted, list) else [wanted]) if item] == [
-            *filter(None, map(_text, actual))
-        ]
-    items = wanted if isinstance(wanted, list) else [wanted] if isinstance(wanted, dict) else _text(wanted).split(",")
+        statements = wanted if isinstance(wanted, list) else [wanted]
+        wanted_texts = [_text(statement) for statement in statements if statement]
+        actual_texts = [text for text in map(_text, actual) if text]
+        return wanted_texts == actual_texts
+    if isinstance(wanted, list):
+        items = wanted
+    elif isinstance(wanted, dict):
+        items = [wanted]
+    else:
+        items = _text(wanted).split(",")
     if any(isinstance(item, (dict, list)) for item in actual):
-        return len(items) == len(actual) and all(any(same(name, item, other) for other in actual) for item in items)
+        if len(items) != len(actual):
+            return False
+        for item in items:
+            if not any(same(name, item, stored_item) for stored_item in actual):
+                return False
+        return True
 
     def normal(item: t.Any) -> str:
         text = re.sub(r"^([\d.]+)/32$|^([\da-fA-F:]+)/128$", lambda address: address[1] or address[2], _text(item))

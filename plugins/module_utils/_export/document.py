@@ -24,11 +24,9 @@ TEMPLATE = re.compile(r"\{[{%#]")
 
 def render(export: Export) -> str:
     """Return the text of the file. It is the same for every export of an unchanged cluster."""
-    lines = [
-        "---",
-        "holdfast_config:" + ("" if export.entries else " []"),
-        *(f"  {line}" if line else "" for line in _lines(export.entries)),
-    ]
+    heading = "holdfast_config:" if export.entries else "holdfast_config: []"
+    lines = ["---", heading]
+    lines += [f"  {line}" if line else "" for line in _lines(export.entries)]
     if export.incomplete:
         lines += [
             "",
@@ -36,11 +34,10 @@ def render(export: Export) -> str:
         ]
         lines += [f"  # {line}".rstrip() for line in _lines(export.incomplete)]
     if export.left_out:
-        lines += [
-            "",
-            "# Left out:",
-            *(f"# - {' '.join(path.split())}: {reason}" for path, reason in export.left_out.items()),
-        ]
+        lines += ["", "# Left out:"]
+        for path, reason in export.left_out.items():
+            single_line_path = " ".join(path.split())
+            lines.append(f"# - {single_line_path}: {reason}")
     body = "\n".join(lines) + "\n"
     return f"{FIRST_LINE}{_checksum(body)}\n{body}"
 
@@ -55,9 +52,17 @@ def _checksum(body: str) -> str:
     return hashlib.sha256(body.encode()).hexdigest()[:12]
 
 
+def _fits_block(text: str) -> bool:
+    """Return whether a text has a line break, and can be written as a literal block."""
+    if not re.fullmatch(r"\n*[^\t\n].*\n(?<!\n\n)|\n*[^\t\n].*\n.*[^\n]", text, re.DOTALL):
+        return False
+    return re.sub(r"[\t\n]", "", text).isprintable()
+
+
 def _lines(entries: t.Sequence[Entry]) -> list[str]:
-    """Return entries as YAML, with texts of several lines as blocks, and with templates marked so that Ansible leaves
-    them alone.
+    """Return entries as YAML.
+
+    Texts of several lines become blocks, and templates are marked so that Ansible leaves them alone.
     """
     try:
         import yaml
@@ -71,24 +76,21 @@ def _lines(entries: t.Sequence[Entry]) -> list[str]:
         def choose_scalar_style(self) -> t.Any:
             # PyYAML would quote a policy for one tab, or one space at the end of a line.
             text = t.cast(t.Any, self.event).value
-            fits = (
-                re.fullmatch(r"\n*[^\t\n].*\n(?<!\n\n)|\n*[^\t\n].*\n.*[^\n]", text, re.DOTALL)
-                and re.sub(r"[\t\n]", "", text).isprintable()
-            )
-            if fits and not (self.flow_level or self.simple_key_context):
+            if _fits_block(text) and not (self.flow_level or self.simple_key_context):
                 return "|"
             return '"' if "\n" in text else super().choose_scalar_style()
 
     def represent_text(dumper: t.Any, text: str) -> t.Any:
-        return dumper.represent_scalar("!unsafe" if TEMPLATE.search(text) else "tag:yaml.org,2002:str", text)
+        tag = "!unsafe" if TEMPLATE.search(text) else "tag:yaml.org,2002:str"
+        return dumper.represent_scalar(tag, text)
 
     Dumper.add_representer(str, represent_text)
     Dumper.add_representer(decimal.Decimal, lambda dumper, number: dumper.represent_float(float(number)))
-    given = [
-        {name: value for name, value in entry.as_given().items() if value and name != "state"} for entry in entries
-    ]
-    return (
-        str(yaml.dump(given, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=1_000_000)).split("\n")[:-1]
-        if given
-        else []
-    )
+    if not entries:
+        return []
+    mappings = []
+    for entry in entries:
+        mapping = {name: value for name, value in entry.as_dict().items() if value and name != "state"}
+        mappings.append(mapping)
+    document = yaml.dump(mappings, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=1_000_000)
+    return str(document).split("\n")[:-1]

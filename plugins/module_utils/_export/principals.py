@@ -28,39 +28,56 @@ def read(reader: Reader, table: Table, left_out: dict[str, str]) -> list[Entry]:
     """
     if reader.is_earlier_holdfast:
         return []
-    entities, groups = (_all(reader, kind) for kind in ("entity", "group"))
-    members = {
-        one for group in groups.values() if group["type"] != "external" for one in group.get("member_entity_ids") or ()
-    }
-    chosen = [
-        entity
-        for entity in entities.values()
-        if entity["id"] in members or any(map(entity.get, SETTINGS)) or not GENERATED_NAME.fullmatch(entity["name"])
-    ]
+    entities = _all(reader, "entity")
+    groups = _all(reader, "group")
+    chosen = _entities_to_export(entities, groups)
     if count := len(entities) - len(chosen):
         left_out["identity/entity"] = f"{count} without a name or setting of their own, which logins create again"
     entries = [_entry("entity", entity, {}, table, left_out) for entity in chosen]
-    inner = {
-        key: [one for one in group.get("member_group_ids") or () if one in groups] for key, group in groups.items()
-    }
-    for key in graphlib.TopologicalSorter(inner).static_order():
-        group = groups[key]
-        named = {
-            "member_entities": sorted(
-                entities[one]["name"] for one in group.get("member_entity_ids") or () if one in entities
-            ),
-            "member_groups": sorted(groups[one]["name"] for one in inner[key]),
-        }
-        for field in [
-            field for field, names in named.items() if not all(is_path(f"identity/{name}") for name in names)
-        ]:
-            if group["type"] != "external":  # A list of only the others would remove these.
-                left_out[f"identity/group/name/{group['name']} ({field})"] = "no entry can name one of them"
-            del named[field]
-        entries.append(
-            _entry("group", group, {"type": "external"} if group["type"] == "external" else named, table, left_out)
-        )
+    subgroups = {}
+    for group_id, group in groups.items():
+        subgroups[group_id] = [member_id for member_id in group.get("member_group_ids") or () if member_id in groups]
+    for group_id in graphlib.TopologicalSorter(subgroups).static_order():
+        group = groups[group_id]
+        if group["type"] == "external":
+            extra_fields: Fields = {"type": "external"}
+        else:
+            extra_fields = _members(group, entities, groups, left_out)
+        entries.append(_entry("group", group, extra_fields, table, left_out))
     return entries
+
+
+def _entities_to_export(entities: dict[str, Fields], groups: dict[str, Fields]) -> list[Fields]:
+    """Return the entities that are in an internal group, or have a name or setting of their own."""
+    member_ids: set[str] = set()
+    for group in groups.values():
+        if group["type"] != "external":
+            member_ids.update(group.get("member_entity_ids") or ())
+    chosen = []
+    for entity in entities.values():
+        has_settings = any(entity.get(name) for name in SETTINGS)
+        if entity["id"] in member_ids or has_settings or not GENERATED_NAME.fullmatch(entity["name"]):
+            chosen.append(entity)
+    return chosen
+
+
+def _members(group: Fields, entities: dict[str, Fields], groups: dict[str, Fields], left_out: dict[str, str]) -> Fields:
+    """Return the fields that name the members of an internal group. Add the omissions to `left_out`."""
+    names_by_field = {
+        "member_entities": _names(group.get("member_entity_ids") or (), entities),
+        "member_groups": _names(group.get("member_group_ids") or (), groups),
+    }
+    fields = {}
+    for field, names in names_by_field.items():
+        if all(is_path(f"identity/{name}") for name in names):
+            fields[field] = names
+        else:  # A list of only the others would remove these.
+            left_out[f"identity/group/name/{group['name']} ({field})"] = "no entry can name one of them"
+    return fields
+
+
+def _names(member_ids: t.Iterable[str], principals: dict[str, Fields]) -> list[str]:
+    return sorted(principals[member_id]["name"] for member_id in member_ids if member_id in principals)
 
 
 def is_path(path: str) -> bool:
@@ -72,12 +89,15 @@ def is_path(path: str) -> bool:
 
 
 def _all(reader: Reader, kind: str) -> dict[str, Fields]:
-    found = reader.each(reader.find, [f"identity/{kind}/id/{key}" for key in reader.keys(f"identity/{kind}/id/")])
-    return {one["id"]: one for one in sorted(filter(None, found), key=lambda one: str(one["name"]))}
+    paths = [f"identity/{kind}/id/{key}" for key in reader.keys(f"identity/{kind}/id/")]
+    principals = [principal for principal in reader.each(reader.find, paths) if principal]
+    principals.sort(key=lambda principal: str(principal["name"]))
+    return {principal["id"]: principal for principal in principals}
 
 
-def _entry(kind: str, principal: Fields, more: Fields, table: Table, left_out: dict[str, str]) -> Entry:
-    path, stored = f"identity/{kind}/name/{principal['name']}", identity.stored_aliases(principal)
+def _entry(kind: str, principal: Fields, extra_fields: Fields, table: Table, left_out: dict[str, str]) -> Entry:
+    path = f"identity/{kind}/name/{principal['name']}"
+    stored = identity.stored_aliases(principal)
     aliases = {identity.mount_of(alias): alias["name"] for alias in stored}
     types: list[t.Any] = [table.get(f"auth/{mount}/", {}).get("type") for mount in aliases]
     # A list of only the others would delete these.
@@ -88,5 +108,7 @@ def _entry(kind: str, principal: Fields, more: Fields, table: Table, left_out: d
         aliases = {}
     elif any(alias.get("custom_metadata") for alias in stored):
         left_out[f"{path} (the custom_metadata of its aliases)"] = "an entry cannot declare it"
-    data = {**{name: principal.get(name) for name in SETTINGS}, **more, identity.ALIASES: aliases}
+    data = {name: principal.get(name) for name in SETTINGS}
+    data.update(extra_fields)
+    data[identity.ALIASES] = aliases
     return Entry(path, {name: value for name, value in data.items() if value})

@@ -93,7 +93,7 @@ DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
     "ssh/roles/{}": {"algorithm_signer": "default", "issuer_ref": "default", "not_before_duration": 30},
 }
 # Objects that the migration reads in other ways.
-MORE: t.Mapping[str, t.Sequence[Listing]] = {
+EXTRA_LISTINGS: t.Mapping[str, t.Sequence[Listing]] = {
     "auth/approle": (Listing("role", "role/", "role/{}"),),
     "pki": tuple(Listing(CONFIGURATION, "", f"config/{name}") for name in ("auto-tidy", "cluster", "crl", "urls")),
     "ssh": (Listing(CONFIGURATION, "", "config/ca"),),
