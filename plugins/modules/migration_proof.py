@@ -205,7 +205,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     all_differences = [*unreadable(survey), *comparison.differences]
     differences = [entry for entry in all_differences if entry["name"] not in unusable]
     if old.canaries and not module.check_mode:
-        problems = Canaries(reader.leader, module.params["run_id"]).faults(expected.dropped)
+        problems = Canaries(reader.leader, module.params["run_id"]).login_errors(expected.dropped)
         differences += [difference("canary", name, problem) for name, problem in problems.items() if problem]
         comparison.counts["canary"] = sum(not problem for problem in problems.values())
 

@@ -47,14 +47,15 @@ _COMMENT = re.compile(rf"({_STRING})|#[^\n]*|//[^\n]*|/\*.*?\*/", re.DOTALL)
 def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
     """Return the line and the word of everything in a policy that OpenBao cannot parse."""
     text = _COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), policy)
-    found = [
-        (match.start(), match[1])
-        for match in re.finditer(rf'\b({"|".join(tables.OPENBAO_UNKNOWN_KEYS)})"?\s*[=:]', text)
-    ]
-    for listed in re.finditer(r'\bcapabilities"?\s*[=:]\s*\[[^\]]*', text):
-        words = re.finditer(f'"({"|".join(tables.OPENBAO_UNKNOWN_CAPABILITIES)})"', listed[0])
-        found += [(listed.start() + word.start(), word[1]) for word in words]
-    return [(text.count("\n", 0, place) + 1, word) for place, word in sorted(found)]
+    keys = "|".join(tables.OPENBAO_UNKNOWN_KEYS)
+    capability_names = "|".join(tables.OPENBAO_UNKNOWN_CAPABILITIES)
+    occurrences = []
+    for match in re.finditer(rf'\b({keys})"?\s*[=:]', text):
+        occurrences.append((match.start(), match[1]))
+    for capability_list in re.finditer(r'\bcapabilities"?\s*[=:]\s*\[[^\]]*', text):
+        for match in re.finditer(f'"({capability_names})"', capability_list[0]):
+            occurrences.append((capability_list.start() + match.start(), match[1]))
+    return [(text.count("\n", 0, offset) + 1, word) for offset, word in sorted(occurrences)]
 
 
 def _listed(names: t.Sequence[str]) -> str:
@@ -70,7 +71,9 @@ def token_refusal(reader: Reader) -> str:
             "The token of this run is a batch token or has a limited number of uses, so it would not last. Use a root "
             "token."
         )
-    for name in sorted({*token["policies"], *(token.get("identity_policies") or ())} - {"root"}):
+    identity_policies = token.get("identity_policies") or ()
+    policies = {*token["policies"], *identity_policies} - {"root"}
+    for name in sorted(policies):
         if any(key in reader.find(POLICIES + name).get("policy", "") for key in LIST_LIMITS):
             return (
                 f"The policy {name} shortens the lists that this token gets, which could hide differences. Use a root "
@@ -86,7 +89,9 @@ class Check:
     """
 
     def __init__(self, reader: Reader, to: str, leave_behind: t.Collection[str], settings: bool = True) -> None:
-        self._reader, self._to, self._compares_settings = reader, to, settings
+        self._reader = reader
+        self._to = to
+        self._compares_settings = settings
         self._accepted = {name.strip("/") for name in leave_behind if not findings.is_name(name)}
         self._accepted_findings = sorted(filter(findings.is_name, leave_behind))
         self._findings: list[findings.Finding] = []
@@ -99,7 +104,9 @@ class Check:
         """Run the checks, and return the report in the form of the converter's."""
         reader = self._reader
         self._token()
-        seal, mounts, policies = reader.leader.get("sys/seal-status").body, mounts_of(reader), policy_names(reader)
+        seal = reader.leader.get("sys/seal-status").body
+        mounts = mounts_of(reader)
+        policies = policy_names(reader)
         self._server(seal)
         if (reader.product, self._to) == ("vault", "openbao"):
             self._plugins()
@@ -115,7 +122,8 @@ class Check:
         self._refusals += findings.refusal(entries)
         if reader.is_earlier_holdfast:
             self._ignored_templates(self._texts(policies))
-        files = [device["options"].get("file_path") or device["options"].get("path") for device in self._file_devices()]
+        audit_files = self._audit_files()
+        accepted_mounts = [entry["name"] for entry in self._left_behind if entry["accepted"]]
         return {
             "ok": not self._refusals,
             "from": {"product": reader.product, "version": reader.version},
@@ -125,21 +133,22 @@ class Check:
             "left_behind": self._left_behind,
             "findings": entries,
             "accepted": self._accepted_findings,
-            "remove_after": sorted(
-                [*self._unused, *(entry["name"] for entry in self._left_behind if entry["accepted"])]
-            ),
+            "remove_after": sorted(self._unused + accepted_mounts),
             "refusals": self._refusals,
-            "audit_files": sorted({file for file in files if file and file not in ("stdout", "stderr", "discard")}),
+            "audit_files": audit_files,
             "audit_devices": masked(reader.get("sys/audit")),
             "notes": self._notes,
         }
 
-    def _file_devices(self) -> list[Json]:
-        return [
-            device
-            for device in self._reader.get("sys/audit").values()
-            if device["type"] == "file" and device.get("options")
-        ]
+    def _audit_files(self) -> list[str]:
+        files = set()
+        for device in self._reader.get("sys/audit").values():
+            if device["type"] != "file" or not device.get("options"):
+                continue
+            file = device["options"].get("file_path") or device["options"].get("path")
+            if file and file not in ("stdout", "stderr", "discard"):
+                files.add(file)
+        return sorted(files)
 
     def _token(self) -> None:
         if refusal := token_refusal(self._reader):
@@ -165,12 +174,13 @@ class Check:
             )
         if seal.get("migration"):
             self._refusals.append("The old cluster is in the middle of a seal migration. Finish that first.")
-        tuned, own = self._reader.get("sys/mounts/sys/tune"), self._reader.get("sys/mounts")["sys/"]["config"]
+        effective_config = self._reader.get("sys/mounts/sys/tune")
+        mount_config = self._reader.get("sys/mounts")["sys/"]["config"]
         for setting in ("default_lease_ttl", "max_lease_ttl"):
-            if not own.get(setting) and tuned.get(setting) != DEFAULT_TTL_S:
+            if not mount_config.get(setting) and effective_config.get(setting) != DEFAULT_TTL_S:
                 self._notes.append(
-                    f"The old servers' configuration sets {setting} to {tuned.get(setting)} seconds. No snapshot holds "
-                    "that, so set it for the new servers too."
+                    f"The old servers' configuration sets {setting} to {effective_config.get(setting)} seconds. No "
+                    "snapshot holds that, so set it for the new servers too."
                 )
 
     def _plugins(self) -> None:
@@ -184,7 +194,8 @@ class Check:
                 )
 
     def _texts(self, names: t.Sequence[str]) -> dict[str, str]:
-        return dict(zip(names, self._reader.each(lambda name: self._reader.get(POLICIES + name)["policy"], names)))
+        texts = self._reader.each(lambda name: self._reader.get(POLICIES + name)["policy"], names)
+        return dict(zip(names, texts))
 
     def _ignored_templates(self, texts: t.Mapping[str, str]) -> None:
         if names := [name for name, text in texts.items() if templates.used_in(text)]:
@@ -254,17 +265,15 @@ class Check:
         paths = [f"{mount}keys/{name}" for name in self._reader.keys(f"{mount}keys/")]
         for path, key in zip(paths, self._reader.each(self._reader.get, paths)):
             if key["type"] not in tables.OPENBAO_TYPES["transit"]:
-                self._findings.append(
-                    findings.changed(Item("key", path, {}, route="transit/keys/{}"), "type", self._to)
-                )
+                item = Item("key", path, {}, route="transit/keys/{}")
+                self._findings.append(findings.changed(item, "type", self._to))
 
     def _settings(self) -> None:
         if self._compares_settings:
             survey = Survey(self._reader, Hasher(secrets.token_hex()), [self._reader.product, self._to], self._staying)
             self._findings += findings.undeclared(survey.take_settings(), openbao_fields.FIELDS, self._to)
-            self._refusals += [
-                f"{path} {reason}, so it cannot be checked." for path, reason in sorted(survey.unreadable.items())
-            ]
+            for path, reason in sorted(survey.unreadable.items()):
+                self._refusals.append(f"{path} {reason}, so it cannot be checked.")
 
     def _lockouts(self) -> None:
         locked = self._optional("sys/locked-users").get("total")
@@ -304,14 +313,15 @@ class Check:
         return {*self._unused, *(entry["name"] for entry in self._left_behind)}
 
     def _moves(self, mounts: t.Mapping[str, Json], policies: t.Sequence[str]) -> dict[str, int]:
-        reader, staying = self._reader, self._staying
+        reader = self._reader
+        staying = self._staying
         moving = {path: mount for path, mount in mounts.items() if path not in staying}
         engines = {path: mount for path, mount in moving.items() if not path.startswith("auth/")}
-        roots = [
-            path + "metadata/" * (_kv.version(mount) == 2)
-            for path, mount in engines.items()
-            if mount["type"] in _kv.ENGINES
-        ]
+        roots = []
+        for path, mount in engines.items():
+            if mount["type"] in _kv.ENGINES:
+                root = f"{path}metadata/" if _kv.version(mount) == 2 else path
+                roots.append(root)
         return {
             "mounts": len(engines),
             "auth_methods": len(moving) - len(engines),

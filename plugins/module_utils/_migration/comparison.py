@@ -43,18 +43,25 @@ class Expected:
         """Read the report of the converter or of migration_check."""
         report = report or {}
         try:
-            kept, stored = report.get("kept_tokens"), report.get("changed_settings") or ()
+            kept_tokens = report.get("kept_tokens")
             if report.get("to") not in (None, *tables.PRODUCTS):
                 raise TypeError
+            left_behind = {entry["name"] for entry in report.get("left_behind") or () if entry["accepted"]}
+            left_behind.update(report.get("remove_after") or ())
+            dropped = {entry["name"] for entry in report.get("log_in_again") or ()}
+            replaced = {POLICIES + name for name in report.get("replaced_policies") or ()}
+            accepted = set(report.get("accepted") or ())
+            for setting in report.get("changed_settings") or ():
+                accepted.add(f"{setting['name']}:{setting['field']}")
+            if kept_tokens is not None:
+                kept_tokens = frozenset(kept_tokens)
             return cls(
-                report.get("to") or "",
-                frozenset(entry["name"] for entry in report.get("left_behind") or () if entry["accepted"]).union(
-                    report.get("remove_after") or ()
-                ),
-                frozenset(entry["name"] for entry in report.get("log_in_again") or ()),
-                None if kept is None else frozenset(kept),
-                frozenset(POLICIES + name for name in report.get("replaced_policies") or ()),
-                frozenset([*(report.get("accepted") or ()), *(f"{one['name']}:{one['field']}" for one in stored)]),
+                to=report.get("to") or "",
+                left_behind=frozenset(left_behind),
+                dropped=frozenset(dropped),
+                kept_tokens=kept_tokens,
+                replaced=frozenset(replaced),
+                accepted=frozenset(accepted),
             )
         except (KeyError, TypeError):
             raise RaftError(
@@ -63,10 +70,12 @@ class Expected:
 
     def leaves(self, item: Item) -> bool:
         """Return whether the object belongs to something that stays behind."""
-        return any(
-            name == item.owner or (name.endswith("/") and (item.name.startswith(name) or item.owner.startswith(name)))
-            for name in self.left_behind
-        )
+        for name in self.left_behind:
+            if name == item.owner:
+                return True
+            if name.endswith("/") and (item.name.startswith(name) or item.owner.startswith(name)):
+                return True
+        return False
 
     def drops(self, item: Item) -> bool:
         """Return whether the object must not arrive. A secret ID goes with its role."""
@@ -92,13 +101,16 @@ class Comparison:
     """
 
     def __init__(self, old: Inventory, new: Inventory, expected: Expected, now: float) -> None:
-        self._expected, self._now, self._products = expected, now + CLOCK_TOLERANCE_S, (old.product, new.product)
+        self._expected = expected
+        self._now = now + CLOCK_TOLERANCE_S
+        self._products = (old.product, new.product)
         self.findings: list[Finding] = []
         self.differences: list[dict[str, str]] = []
         self.counts: t.Counter[str] = collections.Counter()
         self.excused: t.Counter[str] = collections.Counter()
         self._changed_policies: set[str] = set()
-        before, after = ({(item.kind, item.name): item for item in inventory.items} for inventory in (old, new))
+        before = {(item.kind, item.name): item for item in old.items}
+        after = {(item.kind, item.name): item for item in new.items}
         # Tokens depend on the policies.
         for key in sorted({*before, *after}, key=lambda key: (key[0] != "policy", key)):
             self._compare(before.get(key) or after[key], before.get(key), after.get(key))
@@ -107,27 +119,31 @@ class Comparison:
         if excuse := self._excuse(item, old, new):
             self.excused[excuse] += 1
             return
-        target, problem = tables.NAMES[self._products[1]], ""
+        target = tables.NAMES[self._products[1]]
+        problem = ""
         if item.kind == tables.CONFIGURATION and not (old and new):  # Only one product has this path.
-            old, new = (side or item._replace(fields={}, exact=False) for side in (old, new))
+            defaults = item._replace(fields={}, exact=False)
+            old = old or defaults
+            new = new or defaults
         if new is None:
-            found, problem = (
-                [Finding(item.kind, item.name, findings.MISSING, f"{target} does not have this {item.kind}.")],
-                "is missing",
-            )
+            item_findings = [
+                Finding(item.kind, item.name, findings.MISSING, f"{target} does not have this {item.kind}.")
+            ]
+            problem = "is missing"
         elif old is None or self._expected.drops(item):
-            problem = (
-                "has arrived, although the report says that it is dropped" if old else "exists only in the new cluster"
-            )
-            found = [Finding(item.kind, item.name, findings.ADDED, f"This {item.kind} {problem}.")]
+            if old:
+                problem = "has arrived, although the report says that it is dropped"
+            else:
+                problem = "exists only in the new cluster"
+            item_findings = [Finding(item.kind, item.name, findings.ADDED, f"This {item.kind} {problem}.")]
         else:
-            found = self._different_fields(old, new)
-        self.findings += found
-        if found and item.kind == "policy":
+            item_findings = self._different_fields(old, new)
+        self.findings += item_findings
+        if item_findings and item.kind == "policy":
             self._changed_policies.add(item.name[len(POLICIES) :])
-        if fields := [finding.field for finding in found if finding.name not in self._expected.accepted]:
+        if fields := [finding.field for finding in item_findings if finding.name not in self._expected.accepted]:
             self.differences.append(difference(item.kind, item.name, problem or f"differs in {', '.join(fields)}"))
-        elif found:
+        elif item_findings:
             self.excused["accepted differences"] += 1
         else:
             self.counts[item.kind] += 1
@@ -155,18 +171,22 @@ class Comparison:
     def _different_fields(self, old: Item, new: Item) -> list[Finding]:
         # A changed policy is reported once, and not again for each of its tokens.
         explained = not self._changed_policies.isdisjoint(old.policies)
-        found = []
+        item_findings = []
         for field in sorted({*old.fields, *new.fields}):
-            before, after = old.fields.get(field), new.fields.get(field)
-            if same(before, after) or (not (before and after) and self._has_expired(old, field)):
+            before = old.fields.get(field)
+            after = new.fields.get(field)
+            if same(before, after):
                 continue
-            if field.startswith(CAPABILITIES) and (
-                explained or POLICIES + field[len(CAPABILITIES) :] in self._expected.replaced
-            ):
+            is_in_both = before and after
+            if not is_in_both and self._has_expired(old, field):
                 continue
+            if field.startswith(CAPABILITIES):
+                policy_path = POLICIES + field[len(CAPABILITIES) :]
+                if explained or policy_path in self._expected.replaced:
+                    continue
             if before and not after:
                 if field not in old.defaults:
-                    found.append(findings.dropped(old, field, self._products[1]))
+                    item_findings.append(findings.dropped(old, field, self._products[1]))
             elif before or old.exact:
-                found.append(findings.changed(old, field, self._products[1]))
-        return found
+                item_findings.append(findings.changed(old, field, self._products[1]))
+        return item_findings

@@ -2,9 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The program that restores the old cluster's snapshot in a sandbox on a new host, and takes the inventory of that
-copy.
-"""
+"""The program that restores the old cluster's snapshot in a sandbox on a new host, and takes its inventory."""
 
 from __future__ import annotations
 
@@ -48,17 +46,16 @@ class Copy(Source):
         return _kv.retry(send, RATE_LIMIT_WAIT_S, [RATE_LIMITED])
 
 
-def survey(order: Order, found: dict[str, t.Any]) -> None:
-    """Add the copy's inventory to `found`, with the paths that it cannot serve.
+def survey(order: Order, report: dict[str, t.Any]) -> None:
+    """Add the copy's inventory to `report`, with the paths that it cannot serve.
 
     `order.task` has the arguments of the Survey.
     """
-    with inside.restored(order, found) as server:
-        copy = Copy(server.api, order.product, found["version"])
+    with inside.restored(order, report) as server:
+        copy = Copy(server.api, order.product, report["version"])
         Browser(server.api).disable_audit()
-        reading = Survey(
-            copy, Hasher(order.task["key"]), order.task["products"], order.task["left_behind"], order.task["samples"]
-        )
+        task = order.task
+        reading = Survey(copy, Hasher(task["key"]), task["products"], task["left_behind"], task["samples"])
         inventory = reading.take()
         for item in inventory.items:
             if probe := tables.PROBES.get(item.route):
@@ -71,7 +68,7 @@ def survey(order: Order, found: dict[str, t.Any]) -> None:
         for mount in inventory.settings_only:  # No request has reached these, so their plugins may be missing.
             if is_broken(server.api, mount):
                 reading.unreadable[mount] = "cannot be used, because its plugin does not run"
-        found["result"] = {"inventory": vars(inventory), "unreadable": reading.unreadable}
+        report["result"] = {"inventory": vars(inventory), "unreadable": reading.unreadable}
 
 
 def main() -> None:

@@ -16,7 +16,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.record im
 
 ACCEPT = "; name each in leave_behind to accept that"
 # These stand in the place of a field if a finding concerns the whole object.
-MISSING, ADDED, UNUSABLE = "missing", "added", "unusable"
+MISSING = "missing"
+ADDED = "added"
+UNUSABLE = "unusable"
 
 
 class Finding(t.NamedTuple):
@@ -47,26 +49,22 @@ def is_name(name: str) -> bool:
 
 def dropped(item: Item, field: str, product: str) -> Finding:
     """Return the finding that `product` does not have a field that is set."""
-    known = tables.EFFECTS.get((item.route, field))
-    general = (
-        "A login that it refuses today may succeed."
-        if item.name.startswith("auth/")
-        else "What it controls will change."
-    )
-    return Finding(
-        item.kind, item.name, field, f"{tables.NAMES[product]} drops {field} of this {item.kind}. {known or general}"
-    )
+    known_effect = tables.EFFECTS.get((item.route, field))
+    if known_effect:
+        consequence = known_effect
+    elif item.name.startswith("auth/"):
+        consequence = "A login that it refuses today may succeed."
+    else:
+        consequence = "What it controls will change."
+    effect = f"{tables.NAMES[product]} drops {field} of this {item.kind}. {consequence}"
+    return Finding(item.kind, item.name, field, effect)
 
 
 def changed(item: Item, field: str, product: str) -> Finding:
     """Return the finding that `product` reads another value for a field."""
-    known = tables.EFFECTS.get((item.route, field), "")
-    return Finding(
-        item.kind,
-        item.name,
-        field,
-        f"{tables.NAMES[product]} reads another {field} for this {item.kind}. {known}".rstrip(),
-    )
+    known_effect = tables.EFFECTS.get((item.route, field), "")
+    effect = f"{tables.NAMES[product]} reads another {field} for this {item.kind}. {known_effect}"
+    return Finding(item.kind, item.name, field, effect.rstrip())
 
 
 def lost_logins(report: t.Mapping[str, t.Any]) -> list[Finding]:
@@ -74,11 +72,12 @@ def lost_logins(report: t.Mapping[str, t.Any]) -> list[Finding]:
 
     Unlike a token or a secret ID, no client can replace them.
     """
-    return [
-        Finding(login["kind"], login["name"], MISSING, f"It does not move: {login['reason']}")
-        for login in report.get("log_in_again") or ()
-        if login["kind"] not in ("token", "secret_id") and tables.CANARY_PREFIX not in login["name"]
-    ]
+    findings = []
+    for login in report.get("log_in_again") or ():
+        if login["kind"] in ("token", "secret_id") or tables.CANARY_PREFIX in login["name"]:
+            continue
+        findings.append(Finding(login["kind"], login["name"], MISSING, f"It does not move: {login['reason']}"))
+    return findings
 
 
 def undeclared(old: Inventory, declared: t.Mapping[str, t.Collection[str]], product: str) -> list[Finding]:
@@ -88,14 +87,14 @@ def undeclared(old: Inventory, declared: t.Mapping[str, t.Collection[str]], prod
 
     This is weaker than reading a copy. It misses a field that both products declare, but read differently.
     """
-    return [
-        dropped(item, field, product)
-        for item in old.items
-        for field in sorted(item.fields)
-        if field not in item.defaults
-        and field in old.declared.get(item.route, ())
-        and field not in declared.get(item.route, ())
-    ]
+    findings = []
+    for item in old.items:
+        old_fields = old.declared.get(item.route, ())
+        new_fields = declared.get(item.route, ())
+        for field in sorted(item.fields):
+            if field not in item.defaults and field in old_fields and field not in new_fields:
+                findings.append(dropped(item, field, product))
+    return findings
 
 
 def refusal(entries: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:

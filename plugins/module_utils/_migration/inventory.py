@@ -28,7 +28,10 @@ GONE = ("invalid accessor", "bad token", "token not found", "failed to find acce
 
 def mounts_of(reader: Source) -> dict[str, Json]:
     """Return the secrets engines and auth methods by their API paths."""
-    return {**reader.get("sys/mounts"), **{f"auth/{path}": mount for path, mount in reader.get("sys/auth").items()}}
+    mounts = dict(reader.get("sys/mounts"))
+    for path, mount in reader.get("sys/auth").items():
+        mounts[f"auth/{path}"] = mount
+    return mounts
 
 
 def policy_names(reader: Source) -> list[str]:
@@ -42,21 +45,39 @@ def sample_paths(policy: str) -> list[str]:
     Rules with identity templates are left out. So are the spellings below sys/ and auth/ that only holdfast normalises.
     """
     try:
-        words = _policy.tokens(policy)
-        rules = [
-            json.loads(words[place + 1])
-            for place, word in enumerate(words[:-1])
-            if word == '"path"' and words[place + 1][0] == '"'
-        ]
-        if policy.lstrip().startswith("{"):
-            listed = json.loads(policy).get("path") or {}
-            rules = [rule for group in (listed if isinstance(listed, list) else [listed]) for rule in group]
+        rules = _rule_paths(policy)
     except (RaftError, ValueError):
         return []  # Its text is still compared.
-    paths = {rule.lstrip("/").replace("+", "x").replace("*", "x") for rule in rules if "{{" not in rule}
-    return sorted(
-        path for path in paths if path and not (path.startswith(("sys/", "auth/")) and path != path.lower().rstrip("/"))
-    )
+    paths = set()
+    for rule in rules:
+        if "{{" in rule:
+            continue
+        path = rule.lstrip("/").replace("+", "x").replace("*", "x")
+        needs_normalising = path.startswith(("sys/", "auth/")) and path != path.lower().rstrip("/")
+        if path and not needs_normalising:
+            paths.add(path)
+    return sorted(paths)
+
+
+def _rule_paths(policy: str) -> list[str]:
+    """Return the path of each rule of a policy in HCL or JSON. Raise RaftError or ValueError if it is unreadable."""
+    words = _policy.tokens(policy)
+    paths = []
+    for word, next_word in zip(words, words[1:]):
+        if word == '"path"' and next_word[0] == '"':
+            paths.append(json.loads(next_word))
+    if not policy.lstrip().startswith("{"):
+        return paths
+    groups = json.loads(policy).get("path") or {}
+    if not isinstance(groups, list):
+        groups = [groups]
+    return [path for group in groups for path in group]
+
+
+def _expiry(timestamp: object) -> dict[str, int]:
+    """Return `Item.expires` for an object that expires as a whole at `timestamp`, if that is set."""
+    expires_at = unix_time(timestamp)
+    return {WHOLE: int(expires_at)} if expires_at else {}
 
 
 def _usable(policies: t.Iterable[str] | None) -> list[str]:
@@ -70,13 +91,13 @@ def _comparable(principal: Json) -> Json:
     def stable(alias: Json) -> Json:
         return {field: value for field, value in alias.items() if field not in tables.VOLATILE["alias"]}
 
-    found = {**principal, "policies": _usable(principal.get("policies"))}
+    comparable = {**principal, "policies": _usable(principal.get("policies"))}
     if "aliases" in principal:
-        return {**found, "aliases": [stable(alias) for alias in principal["aliases"] or ()]}
+        return {**comparable, "aliases": [stable(alias) for alias in principal["aliases"] or ()]}
     # It loses each entity at that one's next login.
     if principal.get("type") == "external" and not principal.get("alias"):
-        found["member_entity_ids"] = None
-    return {**found, "alias": stable(principal.get("alias") or {})}
+        comparable["member_entity_ids"] = None
+    return {**comparable, "alias": stable(principal.get("alias") or {})}
 
 
 class Survey:
@@ -95,10 +116,13 @@ class Survey:
         left_behind: t.Collection[str],
         samples: key_samples.Samples | None = None,
     ) -> None:
-        self._samples, self._with_holdfast = samples, "holdfast" in products
-        self._reader, self._hasher, self._left_behind = reader, hasher, left_behind
+        self._samples = samples
+        self._with_holdfast = "holdfast" in products
+        self._reader = reader
+        self._hasher = hasher
+        self._left_behind = left_behind
         self._lacking = {kind for product in products for kind in tables.LACKS_KINDS[product]}
-        self._found = Inventory(reader.product, hasher.check)
+        self._inventory = Inventory(reader.product, hasher.check)
         self._paths: dict[str, list[str]] = {}  # The sample paths of each policy.
         self._merged: dict[str, str] = {}  # The ID of the entity into which another has been merged.
         self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
@@ -115,9 +139,9 @@ class Survey:
         self._each(self._audit_devices, ["sys/audit"])
         if "namespace" not in self._lacking and (self._reader.product == "openbao" or "+ent" in self._reader.version):
             for name in self._keys("sys/namespaces/"):
-                self._found.items.append(Item("namespace", name, {}, owner="namespaces"))
-                self._found.settings_only.append(name)
-        return self._found
+                self._inventory.items.append(Item("namespace", name, {}, owner="namespaces"))
+                self._inventory.settings_only.append(name)
+        return self._inventory
 
     def take_settings(self) -> Inventory:
         """Read only the mounts that declare their settings.
@@ -127,7 +151,7 @@ class Survey:
         for path, mount in sorted(mounts_of(self._reader).items()):
             if mount["type"] not in (*_kv.TYPES, "identity"):
                 self._mount(path, mount)
-        return self._found
+        return self._inventory
 
     def _each(self, read: t.Callable[[str], None], names: t.Sequence[str]) -> None:
         self._reader.each(functools.partial(self._attempt, read), names)
@@ -147,41 +171,45 @@ class Survey:
                 self.unreadable[folder] = exc.reason
             return []
 
-    def _add(self, kind: str, name: str, values: Json, verbatim: Json | None = None, **more: t.Any) -> None:
+    def _add(self, kind: str, name: str, values: Json, verbatim: Json | None = None, **item_options: t.Any) -> None:
         """Add an object with the settings `values`, and with the fields `verbatim` in which every detail counts."""
         stable = {field: value for field, value in values.items() if field not in tables.VOLATILE.get(kind, ())}
-        route = more.get("route", "")
-        implied = {
-            **tables.IMPLIED.get(route, {}),
-            **{field: stable.get(other) for field, other in tables.FALLS_BACK.get(route, {}).items()},
-        }
-        stable.update({field: None for field, value in implied.items() if field in stable and stable[field] == value})
-        fields = self._hasher.settings(name, stable, keep_empty=not more.get("exact", True))
-        fields.update({field: self._hasher.exact(name, value) for field, value in (verbatim or {}).items()})
+        route = item_options.get("route", "")
+        implied = dict(tables.IMPLIED.get(route, {}))
+        for field, fallback_field in tables.FALLS_BACK.get(route, {}).items():
+            implied[field] = stable.get(fallback_field)
+        for field, value in implied.items():
+            if field in stable and stable[field] == value:
+                stable[field] = None
+        fields = self._hasher.settings(name, stable, keep_empty=not item_options.get("exact", True))
+        for field, value in (verbatim or {}).items():
+            fields[field] = self._hasher.exact(name, value)
         if route:
             declared = {**self._defaults.get(route, {}), **tables.UNDECLARED_DEFAULTS.get(route, {})}
-            more["defaults"] = [
-                field for field, value in stable.items() if schema.is_default(value, declared.get(field))
-            ]
-        self._found.items.append(Item(kind, name, fields, **more))
+            defaults = [field for field, value in stable.items() if schema.is_default(value, declared.get(field))]
+            item_options["defaults"] = defaults
+        self._inventory.items.append(Item(kind, name, fields, **item_options))
 
     def _policy(self, name: str) -> None:
         policy = self._reader.get(POLICIES + name)
         self._paths[name] = sample_paths(policy["policy"])
-        ends = unix_time(policy.get("expiration"))
-        self._add("policy", POLICIES + name, {}, {"text": policy["policy"]}, expires={WHOLE: int(ends)} if ends else {})
+        self._add("policy", POLICIES + name, {}, {"text": policy["policy"]}, expires=_expiry(policy.get("expiration")))
 
     def _mount(self, path: str, mount: Json) -> None:
-        kind, is_auth = mount["type"], path.startswith("auth/")
-        settings, ignored = {**mount, **(mount.get("config") or {})}, ("config", *tables.SET_AT_START.get(kind, ()))
+        kind = mount["type"]
+        is_auth = path.startswith("auth/")
+        settings = {**mount, **(mount.get("config") or {})}
+        ignored = ("config", *tables.SET_AT_START.get(kind, ()))
         self._add("mount", path, {field: value for field, value in settings.items() if field not in ignored})
         if path in self._left_behind:
             return
-        listings, family = (tables.AUTH_METHODS if is_auth else tables.ENGINES).get(kind), schema.type_of(path, mount)
+        listings_by_type = tables.AUTH_METHODS if is_auth else tables.ENGINES
+        listings = listings_by_type.get(kind)
+        family = schema.type_of(path, mount)
         if not is_auth and kind in _kv.TYPES:
             self._secrets(path, _kv.version(mount) == 2)
         elif listings is None:
-            self._found.settings_only.append(path)
+            self._inventory.settings_only.append(path)
         else:
             self._attempt(lambda _path: self._objects(path, family, listings), path)
 
@@ -189,7 +217,8 @@ class Survey:
         """Read the objects in `known`, and all others that the mount declares."""
         if family not in self._schemas:
             self._schemas[family] = schema.Schema.of(self._reader, mount)
-            self._defaults.update({f"{family}/{path}": fields for path, fields in self._schemas[family].fields.items()})
+            for path, fields in self._schemas[family].fields.items():
+                self._defaults[f"{family}/{path}"] = fields
         declared = [] if family in ("system", "identity") else self._schemas[family].listings()
         if self._with_holdfast:
             declared = [listing for listing in declared if f"{family}/{listing.entry}" not in tables.NOT_IN_HOLDFAST]
@@ -205,7 +234,7 @@ class Survey:
 
     def _route(self, route: str) -> str:
         """Record the fields of a route that is used, and return the route."""
-        self._found.declared.setdefault(route, sorted(self._defaults.get(route, ())))
+        self._inventory.declared.setdefault(route, sorted(self._defaults.get(route, ())))
         return route
 
     def _configuration(self, path: str) -> Json:
@@ -219,7 +248,12 @@ class Survey:
 
     def _listed(self, mount: str, family: str, listing: tables.Listing, key: str) -> None:
         name = mount + (listing.entry.format(key) or listing.folder + key)
-        values = {} if not listing.entry else self._reader.get(name) if listing.folder else self._configuration(name)
+        if not listing.entry:
+            values: Json = {}
+        elif listing.folder:
+            values = self._reader.get(name)
+        else:
+            values = self._configuration(name)
         aliases = values.get("aliases") if listing.kind == "entity" else None
         if aliases and all(alias.get("mount_path", "").startswith(f"auth/{tables.CANARY_PREFIX}") for alias in aliases):
             return
@@ -228,27 +262,17 @@ class Survey:
             values = _comparable(values)
         if self._with_holdfast and (family, listing.kind) == ("transit", "key"):
             self._use_key(mount, key, values)
-        if (
-            self._with_holdfast
-            and (family, listing.kind) == ("pki", "issuer")
-            and values["key_id"]
-            and "crl-signing" in values["usage"]
-        ):
+        is_issuer = (family, listing.kind) == ("pki", "issuer")
+        if self._with_holdfast and is_issuer and values["key_id"] and "crl-signing" in values["usage"]:
             values = {**values, "crl": bool(self._reader.get(f"{name}/crl").get("crl"))}
-        self._add(
-            listing.kind,
-            name,
-            values,
-            exact=listing.exact,
-            owner=listing.area,
-            route=self._route(f"{family}/{listing.entry}"),
-        )
+        route = self._route(f"{family}/{listing.entry}")
+        self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area, route=route)
 
     def _use_key(self, mount: str, key: str, settings: Json) -> None:
         """Make samples with a transit key of the old cluster, or try them on that of the new one."""
         path = f"{mount}keys/{key}"
         if self._samples is None:
-            self._found.samples[path] = key_samples.make(self._reader, mount, key, settings)
+            self._inventory.samples[path] = key_samples.make(self._reader, mount, key, settings)
         elif kinds := key_samples.rejected(self._reader, mount, key, self._samples.get(path, ())):
             self.unreadable[path] = f"rejects the old cluster's {' and '.join(kinds)}"
 
@@ -261,35 +285,30 @@ class Survey:
             self._each(lambda name: self._add("secret", name, {}, {"value": self._reader.get(name)}), names)
 
     def _versions(self, mount: str, path: str) -> None:
-        values, verbatim, expires = dict(self._reader.get(f"{mount}metadata/{path}")), {}, {}
+        values = dict(self._reader.get(f"{mount}metadata/{path}"))
+        verbatim = {}
+        expires = {}
         if custom := values.pop("custom_metadata", None):
             verbatim["custom_metadata"] = custom
         for number, version in (values.pop("versions", None) or {}).items():
-            values.update(
-                {
-                    f"{field} of version {number}": version.get(field)
-                    for field in ("created_time", "deletion_time", "destroyed")
-                }
-            )
-            field, ends = f"value of version {number}", _kv.deletion_time(version)
-            if ends:
-                expires[field] = int(ends)
+            for attribute in ("created_time", "deletion_time", "destroyed"):
+                values[f"{attribute} of version {number}"] = version.get(attribute)
+            field = f"value of version {number}"
+            expires_at = _kv.deletion_time(version)
+            if expires_at:
+                expires[field] = int(expires_at)
             if not version.get("destroyed"):
                 try:
                     verbatim[field] = self._reader.get(f"{mount}data/{path}", f"?version={number}")["data"]
                 except Unreadable as exc:
-                    if not (exc.status == 404 and _kv.is_due(ends, self._reader.now())):
+                    if not (exc.status == 404 and _kv.is_due(expires_at, self._reader.now())):
                         raise
         self._add("secret", mount + path, values, verbatim, expires=expires)
 
     def _approles(self, mount: str) -> None:
         def role(name: str) -> None:
-            self._add(
-                "role",
-                name,
-                {**self._reader.get(name), **self._reader.get(f"{name}/role-id")},
-                route=self._route("auth/approle/role/{}"),
-            )
+            settings = {**self._reader.get(name), **self._reader.get(f"{name}/role-id")}
+            self._add("role", name, settings, route=self._route("auth/approle/role/{}"))
             secret_ids.extend(f"{name}/secret-id/{accessor}" for accessor in self._keys(f"{name}/secret-id/"))
 
         secret_ids: list[str] = []
@@ -299,18 +318,18 @@ class Survey:
     def _secret_id(self, name: str) -> None:
         role, _separator, accessor = name.rpartition("/secret-id/")
         if values := self._look_up(f"{role}/secret-id-accessor/lookup", {"secret_id_accessor": accessor}):
-            ends = unix_time(values.get("expiration_time"))
-            self._add("secret ID", name, values, expires={WHOLE: int(ends)} if ends else {})
+            self._add("secret ID", name, values, expires=_expiry(values.get("expiration_time")))
 
     def _token(self, accessor: str) -> None:
         values = self._look_up("auth/token/lookup-accessor", {"accessor": accessor})
         if not values or values.get("path", "").startswith(f"auth/{tables.CANARY_PREFIX}"):  # The proof's own logins.
             return
-        entity, inherited = values.get("entity_id", ""), _usable(values.get("identity_policies"))
+        entity = values.get("entity_id", "")
+        inherited = _usable(values.get("identity_policies"))
         values = {**values, "entity_id": self._merged.get(entity, entity), "identity_policies": inherited}
         policies = [*(values.get("policies") or ()), *inherited]
-        named = {policy: self._paths[policy] for policy in policies if self._paths.get(policy)}
-        paths = sorted({path for paths in named.values() for path in paths})
+        paths_by_policy = {policy: self._paths[policy] for policy in policies if self._paths.get(policy)}
+        paths = sorted({path for paths in paths_by_policy.values() for path in paths})
         try:
             allowed = self._capabilities(accessor, paths)
         except Unreadable as exc:
@@ -319,32 +338,26 @@ class Survey:
             allowed = {}  # OpenBao and Vault respond so if the entity is disabled or deleted.
         if allowed is None:
             return
-        common = {
-            path: sorted(set(allowed.get(path) or ()) - set(tables.UNCOMMON_CAPABILITIES)) or ["deny"] for path in paths
-        }
-        verbatim = {CAPABILITIES + policy: [common[path] for path in paths] for policy, paths in named.items()}
-        ends = unix_time(values.get("expire_time"))
-        self._add(
-            "token",
-            accessor,
-            values,
-            verbatim,
-            expires={WHOLE: int(ends)} if ends else {},
-            owner=values["path"],
-            policies=policies,
-        )
+        common = {}
+        for path in paths:
+            capabilities = set(allowed.get(path) or ()) - set(tables.UNCOMMON_CAPABILITIES)
+            common[path] = sorted(capabilities) or ["deny"]
+        verbatim = {}
+        for policy, policy_paths in paths_by_policy.items():
+            verbatim[CAPABILITIES + policy] = [common[path] for path in policy_paths]
+        expires = _expiry(values.get("expire_time"))
+        self._add("token", accessor, values, verbatim, expires=expires, owner=values["path"], policies=policies)
 
     def _capabilities(self, accessor: str, paths: t.Sequence[str]) -> Json | None:
         """Return a token's capabilities by path, or None if the token no longer exists."""
-        found: dict[str, t.Any] = {}
+        capabilities: dict[str, t.Any] = {}
         for first in range(0, len(paths), PATHS_PER_REQUEST):
-            batch = self._look_up(
-                "sys/capabilities-accessor", {"accessor": accessor, "paths": paths[first : first + PATHS_PER_REQUEST]}
-            )
+            body = {"accessor": accessor, "paths": paths[first : first + PATHS_PER_REQUEST]}
+            batch = self._look_up("sys/capabilities-accessor", body)
             if batch is None:
                 return None
-            found.update(batch)
-        return found
+            capabilities.update(batch)
+        return capabilities
 
     def _look_up(self, path: str, body: Json) -> Json | None:
         """Return the answer about an accessor, or None if its token or secret ID no longer exists."""

@@ -28,15 +28,19 @@ MAKERS = {
 
 def make(reader: Source, mount: str, name: str, key: Json) -> list[t.Sequence[str]]:
     """Return samples of the first and the last version that may make them. `key` has the key's settings."""
-    found: list[t.Sequence[str]] = []
+    samples: list[t.Sequence[str]] = []
     if key["type"] not in OPENBAO_TYPES["transit"] or any(map(key.get, ("derived", "imported_key", "soft_deleted"))):
-        return found  # Its mount cannot move.
-    for version in sorted({max(key["min_decryption_version"], key["min_encryption_version"]), key["latest_version"]}):
+        return samples  # Its mount cannot move.
+    first_version = max(key["min_decryption_version"], key["min_encryption_version"])
+    for version in sorted({first_version, key["latest_version"]}):
         for kind, (ability, path) in MAKERS.items():
             if key.get(ability, True):
-                body = {"key_version": version, **({} if kind == "ciphertext" else MESSAGE)}
-                found.append((kind, reader.ask(f"{mount}{path}/{name}", body)[kind]))
-    return found
+                body = {"key_version": version}
+                if kind != "ciphertext":
+                    body.update(MESSAGE)
+                response = reader.ask(f"{mount}{path}/{name}", body)
+                samples.append((kind, response[kind]))
+    return samples
 
 
 def rejected(reader: Source, mount: str, name: str, samples: t.Iterable[t.Sequence[str]]) -> list[str]:

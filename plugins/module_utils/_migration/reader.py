@@ -38,13 +38,14 @@ class Reader(Source):
         if not hasattr(self._local, "connection"):
             self._local.connection = BulkConnection(self.leader.url, self.leader.settings)
             self._connections.append(self._local.connection)
-        method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body).encode())
-        status, content = self._local.connection.request(method, target, sent)
+        if body is None:
+            status, content = self._local.connection.request("GET", target, None)
+        else:
+            status, content = self._local.connection.request("PUT", target, json.dumps(body).encode())
         if status in (200, 204):
             return bytes(content)
-        client = Client(
-            self.leader.url, dataclasses.replace(self.leader.settings, deadline=time.monotonic() + RATE_LIMIT_WAIT_S)
-        )
+        settings = dataclasses.replace(self.leader.settings, deadline=time.monotonic() + RATE_LIMIT_WAIT_S)
+        client = Client(self.leader.url, settings)
         if body is not None:
             return json.dumps({"data": client.put(target, body).data}).encode()
         chunks: list[bytes] = []

@@ -62,7 +62,9 @@ class Inventory:
     @classmethod
     def of(cls, stored: t.Mapping[str, t.Any]) -> Inventory:
         """Return the inventory whose attributes were written as JSON."""
-        return cls(**{**stored, "items": [Item(*item) for item in stored["items"]]})
+        attributes = {**stored}
+        attributes["items"] = [Item(*item) for item in stored["items"]]
+        return cls(**attributes)
 
 
 class Hasher:
@@ -85,13 +87,13 @@ class Hasher:
 
         A time gets two HMACs, of its second rounded down and rounded to the nearest. See `same`.
         """
-        found = {}
+        hashes = {}
         for field, value in values.items():
             if moment := unix_time(value):
-                found[field] = f"{self.exact(name, int(moment))} {self.exact(name, int(moment + 0.5))}"
+                hashes[field] = f"{self.exact(name, int(moment))} {self.exact(name, int(moment + 0.5))}"
             elif (simple := plain(value)) is not None or keep_empty:
-                found[field] = self.exact(name, simple)
-        return found
+                hashes[field] = self.exact(name, simple)
+        return hashes
 
 
 def same(old: str | None, new: str | None) -> bool:
@@ -99,17 +101,25 @@ def same(old: str | None, new: str | None) -> bool:
 
     Times that are less than half a second apart share one of their two.
     """
-    return old == new or bool(old and new and any(first == second for first, second in zip(old.split(), new.split())))
+    if old == new:
+        return True
+    if not old or not new:
+        return False
+    return any(first == second for first, second in zip(old.split(), new.split()))
 
 
 def plain(value: t.Any) -> t.Any:
     """Return a setting in one spelling, with None for every kind of empty value."""
     if isinstance(value, dict):
-        return {key: simple for key, inner in value.items() if (simple := plain(inner)) is not None} or None
+        fields = {key: plain(inner) for key, inner in value.items()}
+        non_empty = {key: inner for key, inner in fields.items() if inner is not None}
+        return non_empty or None
     if isinstance(value, list):
         return sorted(map(plain, value), key=lambda inner: json.dumps(inner, sort_keys=True, default=str)) or None
     moment = unix_time(value)
-    return (value if moment is None else int(moment)) or None
+    if moment is not None:
+        value = int(moment)
+    return value or None
 
 
 def save(inventory: Inventory, path: str) -> None:

@@ -36,38 +36,43 @@ class Schema:
     def of(cls, server: Source, mount: str) -> Schema:
         """Ask a mount for its declarations."""
         document = server.help(mount)
-        paths = {
-            re.sub(r"\{\w+\}", "{}", path).lstrip("/"): item for path, item in (document.get("paths") or {}).items()
-        }
-        listed = [
-            path
-            for path, item in paths.items()
-            if any(one["name"] == "list" for one in item.get("get", {}).get("parameters", ()))
-        ]
+        paths = {}
+        for path, item in (document.get("paths") or {}).items():
+            route = re.sub(r"\{\w+\}", "{}", path).lstrip("/")
+            paths[route] = item
+        folders = [f"{path.rstrip('/')}/" for path, item in paths.items() if _can_be_listed(item)]
         requests = {path: _request(item) for path, item in paths.items() if "post" in item}
         fields = {}
         for path, request in requests.items():
             if "get" in paths[path] and (CONFIGURATION.fullmatch(path) or ENTRY.fullmatch(path)):
                 # Two paths may give their requests the same name. The mount's document then has only one of them.
                 is_shared = request and list(requests.values()).count(request) > 1
-                own = server.help(mount + path.format("name")) if is_shared else document
-                declared = own.get("components", {}).get("schemas", {}).get(request, {}).get("properties") or {}
-                fields[path] = {field: about.get("default") for field, about in declared.items()}
-        return cls(fields, [f"{path.rstrip('/')}/" for path in listed])
+                path_document = server.help(mount + path.format("name")) if is_shared else document
+                declared = (
+                    path_document.get("components", {}).get("schemas", {}).get(request, {}).get("properties") or {}
+                )
+                fields[path] = {field: declaration.get("default") for field, declaration in declared.items()}
+        return cls(fields, folders)
 
     def listings(self) -> list[tables.Listing]:
         """Return the configurations, and the objects that can be listed, written and read.
 
         Reading those issues no credentials.
         """
-        found = []
+        listings = []
         for path in sorted(self.fields):
             entry = ENTRY.fullmatch(path)
             if CONFIGURATION.fullmatch(path):
-                found.append(tables.Listing(tables.CONFIGURATION, "", path))
+                listings.append(tables.Listing(tables.CONFIGURATION, "", path))
             elif entry and entry[1] in self.folders:
-                found.append(tables.Listing("role" if "role" in path else "object", entry[1], path))
-        return found
+                kind = "role" if "role" in path else "object"
+                listings.append(tables.Listing(kind, entry[1], path))
+        return listings
+
+
+def _can_be_listed(item: Json) -> bool:
+    parameters = item.get("get", {}).get("parameters", ())
+    return any(parameter["name"] == "list" for parameter in parameters)
 
 
 def _request(item: Json) -> str:
@@ -78,7 +83,8 @@ def _request(item: Json) -> str:
 
 def type_of(path: str, mount: Json) -> str:
     """Return a mount's type under the name that it has in the routes, such as `pki` or `auth/jwt`."""
-    return ("auth/" if path.startswith("auth/") else "") + str(tables.SAME_TYPE.get(mount["type"], mount["type"]))
+    name = str(tables.SAME_TYPE.get(mount["type"], mount["type"]))
+    return f"auth/{name}" if path.startswith("auth/") else name
 
 
 def is_default(value: t.Any, default: t.Any) -> bool:
@@ -87,7 +93,8 @@ def is_default(value: t.Any, default: t.Any) -> bool:
     A server returns an empty value for a field that was never written, whatever its default. Only `false` can be a
     choice then.
     """
-    default = {"false": False, "true": True}.get(default, default) if isinstance(default, str) else default
+    if default in ("false", "true"):
+        default = default == "true"
     if isinstance(value, bool):
         return value == bool(default)
     if plain(value) in (None, "0s", plain(default), [default]):

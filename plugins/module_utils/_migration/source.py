@@ -37,9 +37,15 @@ class Unreadable(RaftError):
     """
 
     def __init__(self, path: str, status: int, errors: t.Sequence[str] = ()) -> None:
-        self.path, self.status, self.errors = path, status, tuple(errors)
-        self.reason = f"cannot be read (status {status}{': permission denied' if status == 403 else ''})"
-        advice = "Use a root token" if status == 403 else "The server's log has the reason"
+        self.path = path
+        self.status = status
+        self.errors = tuple(errors)
+        if status == 403:
+            self.reason = f"cannot be read (status {status}: permission denied)"
+            advice = "Use a root token"
+        else:
+            self.reason = f"cannot be read (status {status})"
+            advice = "The server's log has the reason"
         super().__init__(f"{path} {self.reason}. {advice}")
 
     def says(self, *texts: str) -> bool:
@@ -51,8 +57,10 @@ class Source(abc.ABC):
     """A server at `url` that is read. `product` is `holdfast`, `openbao` or `vault`."""
 
     def __init__(self, url: str, product: str, version: str, clock_offset: float = 0) -> None:
-        self.product, self.version = product.lower(), version
-        self._url, self._clock_offset = url, clock_offset
+        self.product = product.lower()
+        self.version = version
+        self._url = url
+        self._clock_offset = clock_offset
         self._pool = ThreadPoolExecutor(WORKERS)
 
     @property
@@ -92,7 +100,9 @@ class Source(abc.ABC):
     def each(self, work: t.Callable[[T], U], values: t.Sequence[T]) -> list[U]:
         """Call `work` for all `values` in parallel, and return the results in order. The first error ends all work."""
         results: dict[int, U] = {}
-        pending, lock, failed = enumerate(values), threading.Lock(), threading.Event()
+        pending = enumerate(values)
+        lock = threading.Lock()
+        failed = threading.Event()
 
         def worker() -> None:
             while not failed.is_set():
@@ -100,38 +110,41 @@ class Source(abc.ABC):
                     entry = next(pending, None)
                 if entry is None:
                     return
+                index, value = entry
                 try:
-                    results[entry[0]] = work(entry[1])
+                    results[index] = work(value)
                 except BaseException:
                     failed.set()
                     raise
 
-        for future in [self._pool.submit(worker) for _worker in range(min(WORKERS, len(values)))]:
+        worker_count = min(WORKERS, len(values))
+        futures = [self._pool.submit(worker) for _worker in range(worker_count)]
+        for future in futures:
             future.result()
         return [results[index] for index in range(len(values))]
 
     def walk(self, root: str, keys: t.Callable[[str], list[str]]) -> list[str]:
         """Return the paths of all entries below the folder `root`, relative to it. `keys` lists one folder."""
-        found: list[str] = []
+        entries: list[str] = []
         folders = [""]
         while folders:
             listed = self.each(lambda folder: [folder + key for key in keys(root + folder)], folders)
             paths = [path for paths in listed for path in paths]
-            found += [path for path in paths if not path.endswith("/")]
+            entries += [path for path in paths if not path.endswith("/")]
             folders = sorted({path for path in paths if path.endswith("/")} - set(folders))
-        return found
+        return entries
 
     def _request(self, path: str, query: str, body: Json | None, part: str = "data") -> Json:
         try:
             content = _kv.retry(lambda: self._send(_kv.quoted(path) + query, body))
         except ApiError as exc:
             raise Unreadable(path, exc.status, exc.errors) from None
-        try:  # A float would hide a change in the last digits of a long number.
-            return (
-                (json.loads(content.decode("utf-8", "surrogateescape"), parse_float=decimal.Decimal)[part] or {})
-                if content
-                else {}
-            )
+        if not content:
+            return {}
+        try:
+            # A float would hide a change in the last digits of a long number.
+            response = json.loads(content.decode("utf-8", "surrogateescape"), parse_float=decimal.Decimal)
+            return response[part] or {}
         except (ValueError, KeyError, TypeError):
             raise RaftError(
                 f"the response to {path} is not that of a secret store: check the address {self._url}"

@@ -33,20 +33,18 @@ STATIC_ROLES = {"database": "static-roles/", "ldap": "static-role/"}
 
 def contents(reader: Reader, without: t.Collection[str]) -> list[str]:
     """Return the mounts and policies that neither the server nor the playbooks have created for their own use."""
-    policies = [
-        name
-        for name in reader.keys("sys/policies/acl")
-        if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-")
-    ]
-    return [
-        *(path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)),
-        *(f"policy {name}" for name in policies),
-    ]
+    policies = []
+    for name in reader.keys("sys/policies/acl"):
+        if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-"):
+            policies.append(f"policy {name}")
+    mounts = [path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)]
+    return mounts + policies
 
 
 def table_entry(mount: str) -> str:
     """Return the path at which a mount is enabled and disabled."""
-    return (f"sys/{mount}" if mount.startswith("auth/") else f"sys/mounts/{mount}").rstrip("/")
+    path = f"sys/{mount}" if mount.startswith("auth/") else f"sys/mounts/{mount}"
+    return path.rstrip("/")
 
 
 def declared(reader: Reader, types: t.Iterable[str]) -> dict[str, list[str]]:
@@ -55,11 +53,15 @@ def declared(reader: Reader, types: t.Iterable[str]) -> dict[str, list[str]]:
     Only a mount declares its fields, so each type is mounted for a moment.
     """
     mounted = {schema.type_of(path, mount): path for path, mount in mounts_of(reader).items() if PROBE not in path}
-    found = {}
+    fields_by_route = {}
     for name in types:
-        own = schema.Schema.of(reader, mounted[name]) if name in mounted else _schema_of_a_new_mount(reader, name)
-        found.update({f"{name}/{path}": sorted(fields) for path, fields in own.fields.items()})
-    return found
+        if name in mounted:
+            mount_schema = schema.Schema.of(reader, mounted[name])
+        else:
+            mount_schema = _schema_of_a_new_mount(reader, name)
+        for path, fields in mount_schema.fields.items():
+            fields_by_route[f"{name}/{path}"] = sorted(fields)
+    return fields_by_route
 
 
 def _schema_of_a_new_mount(reader: Reader, name: str) -> schema.Schema:
@@ -91,8 +93,11 @@ def snapshot_tokens(reader: Reader, hosts: t.Iterable[str]) -> list[str]:
             raise
         return token.get("policies") == [SNAPSHOT_POLICY] and _letters(token["display_name"]) in names
 
-    accessors = reader.keys("auth/token/accessors/") if reader.find(f"sys/policies/acl/{SNAPSHOT_POLICY}") else []
-    return [accessor for accessor, found in zip(accessors, reader.each(is_of_a_job, accessors)) if found]
+    if not reader.find(f"sys/policies/acl/{SNAPSHOT_POLICY}"):
+        return []
+    accessors = reader.keys("auth/token/accessors/")
+    matches = reader.each(is_of_a_job, accessors)
+    return [accessor for accessor, is_match in zip(accessors, matches) if is_match]
 
 
 def _letters(name: str) -> str:
@@ -106,4 +111,5 @@ def rotations(reader: Reader) -> dict[str, str]:
     for path, mount in mounts_of(reader).items():
         if folder := STATIC_ROLES.get(schema.type_of(path, mount)):
             paths += [path + folder + name for name in reader.walk(path + folder, reader.keys)]
-    return dict(zip(paths, reader.each(lambda path: str(reader.get(path).get("last_vault_rotation")), paths)))
+    roles = reader.each(reader.get, paths)
+    return {path: str(role.get("last_vault_rotation")) for path, role in zip(paths, roles)}

@@ -29,23 +29,42 @@ def used_in(policy: str) -> dict[str, bool]:
         words = _policy.tokens(policy)
     except RaftError:
         return dict.fromkeys(_TEMPLATE.findall(policy), "deny" in policy)
-    found: dict[str, bool] = {}
-    for place, word in enumerate(words):
+    templates: dict[str, bool] = {}
+    for index, word in enumerate(words):
         for template in _TEMPLATE.findall(word):
-            depth, denies = 0, False
-            for later in words[place + 1 :]:  # Read the rule's block.
-                depth, denies = depth + (later == "{") - (later == "}"), denies or later == '"deny"'
-                if later == "}" and depth <= 0:
-                    break
-            found[template] = found.get(template, False) or denies
-    return found
+            denies = _block_denies(words[index + 1 :])
+            templates[template] = templates.get(template, False) or denies
+    return templates
+
+
+def _block_denies(words: t.Iterable[str]) -> bool:
+    """Return whether a rule has the capability deny. `words` is the rest of the policy after the rule's path."""
+    depth = 0
+    for word in words:
+        if word == '"deny"':
+            return True
+        if word == "{":
+            depth += 1
+        elif word == "}":
+            depth -= 1
+            if depth <= 0:
+                break
+    return False
+
+
+def _login_folders(method_type: str) -> list[str]:
+    """Return the folders that hold the users and roles of an auth method."""
+    if method_type == "approle":
+        return ["role/"]
+    return [listing.folder for listing in tables.AUTH_METHODS.get(method_type, ()) if listing.folder]
 
 
 class Values:
     """The sources of template values in a cluster. Entities and groups are read only if a template needs them."""
 
     def __init__(self, reader: Source, mounts: t.Mapping[str, Json]) -> None:
-        self._reader, self._mounts = reader, mounts
+        self._reader = reader
+        self._mounts = mounts
 
     def _all(self, folder: str) -> dict[str, Json]:
         paths = [folder + key for key in self._reader.keys(folder)]
@@ -53,48 +72,51 @@ class Values:
 
     @functools.cached_property
     def _owners(self) -> dict[str, list[tuple[str, Json]]]:
-        """Return the entities, aliases and groups with a name for messages, by the part of a template that selects
-        them.
+        """Return the entities, aliases and groups, by the part of a template that selects them.
+
+        Each comes with a name for messages.
         """
-        found: dict[str, list[tuple[str, Json]]] = {}
+        owners: dict[str, list[tuple[str, Json]]] = {}
         for entity in filter(None, self._all("identity/entity/id/").values()):
-            for place, owner in (
-                ("entity", entity),
-                *((_ALIASES + one["mount_accessor"], one) for one in entity["aliases"] or ()),
-            ):
-                found.setdefault(place, []).append((f"entity {entity['name']}", owner))
+            label = f"entity {entity['name']}"
+            owners.setdefault("entity", []).append((label, entity))
+            for alias in entity["aliases"] or ():
+                selector = _ALIASES + alias["mount_accessor"]
+                owners.setdefault(selector, []).append((label, alias))
         for group in filter(None, self._all("identity/group/id/").values()):
-            found[f"groups.ids.{group['id']}"] = found[f"groups.names.{group['name']}"] = [
-                (f"group {group['name']}", group)
-            ]
-        return found
+            label = f"group {group['name']}"
+            owners[f"groups.ids.{group['id']}"] = [(label, group)]
+            owners[f"groups.names.{group['name']}"] = [(label, group)]
+        return owners
 
     def rejected(self, template: str) -> list[str]:
         """Return the entities and groups whose value for a template OpenBao rejects, because it contains /, * or +."""
         match = _FIELD.fullmatch(template)
         if not match:
             return []
-        place, field, key = match.groups()
-        values = [
-            (name, (owner.get(field) or {}).get(key) if field != "name" else owner[field])
-            for name, owner in self._owners.get(place, ())
-        ]
-        return [name for name, value in values if re.search(r"[/*+]", value or "")]
+        selector, field, key = match.groups()
+        labels = []
+        for label, owner in self._owners.get(selector, ()):
+            if field == "name":
+                value = owner[field]
+            else:
+                metadata = owner.get(field) or {}
+                value = metadata.get(key)
+            if re.search(r"[/*+]", value or ""):
+                labels.append(label)
+        return labels
 
     def set_at_login(self, template: str) -> list[str]:
         """Return the users and roles whose alias_metadata, which OpenBao ignores, gives a template its value."""
-        match, found = _FIELD.fullmatch(template), []
+        match = _FIELD.fullmatch(template)
+        if not match:
+            return []
+        selector, field, key = match.groups()
+        names = []
         for path, mount in self._mounts.items():
-            if match and match.group(1, 2) == (_ALIASES + mount["accessor"], "custom_metadata"):
-                folders = (
-                    ["role/"]
-                    if mount["type"] == "approle"
-                    else [one.folder for one in tables.AUTH_METHODS.get(mount["type"], ())]
-                )
-                for folder in filter(None, folders):
-                    found += [
-                        name
-                        for name, login in self._all(path + folder).items()
-                        if match[3] in (login.get("alias_metadata") or ())
-                    ]
-        return found
+            if selector != _ALIASES + mount["accessor"] or field != "custom_metadata":
+                continue
+            for folder in _login_folders(mount["type"]):
+                logins = self._all(path + folder)
+                names += [name for name, login in logins.items() if key in (login.get("alias_metadata") or ())]
+        return names
