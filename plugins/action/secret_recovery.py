@@ -22,7 +22,7 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import Live
+from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
 from ansible_collections.holdfast.raft.plugins.modules.secret_recovery import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.secret_recovery import RecoveryTask, search_inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, with_api_defaults
@@ -51,7 +51,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 raise RaftError("there is no plan of this cluster: run the playbook from its beginning")
             client = self._client_options()
             with self._showing_progress():
-                outcome = task.recover(Live(_module.cluster_of(client)))
+                outcome = task.recover(LiveCluster(_module.cluster_of(client)))
             return {**result, **outcome, "changed": self._has_installed or outcome["changed"]}
         except (RaftError, OSError) as exc:
             token_source = _module.token_source(client) if isinstance(exc, Forbidden) else ""

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import ARCHIVE_ONLY, FAILED, PASSED
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items import transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import Found
+from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import SavedItem
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import as_saved
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs as inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
@@ -37,7 +37,7 @@ class Snapshot(t.NamedTuple):
     file: str
     made: int = 0
     older: t.Sequence[str] = ()
-    items: t.Mapping[str, Found] = {}
+    items: t.Mapping[str, SavedItem] = {}
     error: str = ""
     is_damaged: bool = False
 

@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import A
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items import report, transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import Extractor
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import Live
+from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
 from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
 
@@ -64,7 +64,7 @@ class Run:
             key, transfer.encrypt(key, {item: extractor.find(item) for item in self.wanted.targets})
         )
 
-    def __call__(self, overwrite=False, token="", meanwhile=lambda: None, unfinished=(), live=Live):
+    def __call__(self, overwrite=False, token="", meanwhile=lambda: None, unfinished=(), live=LiveCluster):
         settings = Settings(token or self.server.token, user_urls=(self.server.url,))
         recovery = Recovery(live(Cluster([self.server.url], settings)), self.wanted, overwrite, lambda _activity: None)
         recovery.compare(self.found, unfinished)
@@ -171,7 +171,7 @@ def test_a_concurrent_change_wins(server, deleted):
 
 @pytest.mark.parametrize("writes", range(1, 6))
 def test_a_run_that_ends_after_any_write_is_completed(server, writes):
-    class Interrupted(Live):
+    class Interrupted(LiveCluster):
         left = writes
 
         def write(self, path, body):
@@ -197,7 +197,7 @@ def test_a_secret_that_was_written_again_with_its_first_value_is_not_completed(s
     assert history(server) == ["value-1"]
 
 
-class Repeating(Live):
+class Repeating(LiveCluster):
     """A cluster that loses the first response to each write."""
 
     def write(self, path, body):

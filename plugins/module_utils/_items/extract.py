@@ -37,7 +37,7 @@ class SavedMount(t.TypedDict):
     settings: Fields
 
 
-class Found(t.TypedDict, total=False):
+class SavedItem(t.TypedDict, total=False):
     """The contents of one item in a snapshot. If there are none, `absent` is set to a hint, which may be empty."""
 
     absent: str
@@ -54,19 +54,23 @@ class Extractor:
         self._browser = Browser(dataclasses.replace(api, parse=values.parse))
         self._mounts = self._browser.get("sys/mounts")
 
-    def find(self, item: str) -> Found:
+    def find(self, item: str) -> SavedItem:
         if item.startswith(POLICIES):
             return self._policies(item)
         mount = mount_of(self._mounts, item)
         if not mount:
-            engines = [path for path, entry in self._mounts.items() if entry["type"] in _kv.ENGINES]
-            return {"absent": _similar(item, [path + "/".join(item.split("/")[path.count("/") :]) for path in engines])}
+            return {"absent": self._similar_mounts(item)}
         entry = self._mounts[mount]
         if entry["type"] not in _kv.ENGINES:
             return {"absent": f"{mount} is a {entry['type']} mount, and only KV mounts can be recovered"}
-        versioned, below = _kv.version(entry) == 2, item[len(mount) :]
-        secrets, deleted = {}, []
-        for path in self._browser.secrets(mount, versioned, below) if item.endswith("/") else [below]:
+        versioned = _kv.version(entry) == 2
+        relative_path = item[len(mount) :]
+        secrets = {}
+        deleted = []
+        paths: t.Iterable[str] = [relative_path]
+        if item.endswith("/"):
+            paths = self._browser.secrets(mount, versioned, relative_path)
+        for path in paths:
             try:
                 secret = self._secret(mount, versioned, path)
             except NotFound:
@@ -77,8 +81,10 @@ class Extractor:
                 secrets[mount + path] = secret
             else:
                 deleted.append(mount + path)
-        if below and not secrets:
-            return {"absent": "it was already deleted" if deleted else self._similar_secrets(mount, versioned, below)}
+        if relative_path and not secrets:
+            if deleted:
+                return {"absent": "it was already deleted"}
+            return {"absent": self._similar_secrets(mount, versioned, relative_path)}
         fields = {name: entry[name] for name in values.MOUNT_FIELDS if entry.get(name)}
         settings = values.settings(self._browser.get(f"{mount}config")) if versioned else {}
         return {"mount": {"path": mount, "entry": fields, "settings": settings}, "secrets": secrets, "deleted": deleted}
@@ -96,9 +102,20 @@ class Extractor:
             return None
         return {"versions": versions, "settings": values.settings(metadata)}
 
+    def _similar_mounts(self, item: str) -> str:
+        """Suggest the same path in the KV mounts that have a similar name."""
+        parts = item.split("/")
+        candidates = []
+        for mount, entry in self._mounts.items():
+            if entry["type"] in _kv.ENGINES:
+                depth = mount.count("/")
+                candidates.append(mount + "/".join(parts[depth:]))
+        return _question(difflib.get_close_matches(item, candidates, cutoff=0.75))
+
     def _similar_secrets(self, mount: str, versioned: bool, path: str) -> str:
         """Suggest names that differ in the first part of `path` that does not exist."""
-        folder, parts = "", path.split("/")
+        folder = ""
+        parts = path.split("/")
         children = self._browser.children(mount, versioned, folder)
         if versioned and parts[0] in ("data", "metadata") and f"{parts[0]}/" not in children and len(parts) > 1:
             return f"did you mean {mount}{'/'.join(parts[1:])}?"
@@ -107,40 +124,43 @@ class Extractor:
             children = self._browser.children(mount, versioned, folder)
         if parts == ["*"]:
             return _question([mount + folder])
-        like = difflib.get_close_matches(parts[0], children)
-        return _question([mount + folder + name + ("/".join(parts[1:]) if name.endswith("/") else "") for name in like])
+        suggestions = []
+        for name in difflib.get_close_matches(parts[0], children):
+            suggestion = mount + folder + name
+            if name.endswith("/"):
+                suggestion += "/".join(parts[1:])
+            suggestions.append(suggestion)
+        return _question(suggestions)
 
-    def _policies(self, item: str) -> Found:
-        stored, name = [name for name in self._browser.keys(POLICIES) if name != "root"], item[len(POLICIES) :]
-        names = [
-            POLICIES + other for other in stored if (other.startswith(name) if item.endswith("/") else other == name)
-        ]
-        if not names:
-            return {"absent": _question([POLICIES + other for other in difflib.get_close_matches(name, stored)])}
+    def _policies(self, item: str) -> SavedItem:
+        stored_names = [name for name in self._browser.keys(POLICIES) if name != "root"]
+        wanted_name = item[len(POLICIES) :]
+        if item.endswith("/"):
+            paths = [POLICIES + name for name in stored_names if name.startswith(wanted_name)]
+        else:
+            paths = [POLICIES + name for name in stored_names if name == wanted_name]
+        if not paths:
+            suggestions = [POLICIES + name for name in difflib.get_close_matches(wanted_name, stored_names)]
+            return {"absent": _question(suggestions)}
         policies = {}
-        for path in names:
+        for path in paths:
             with contextlib.suppress(NotFound):  # OpenBao still lists a policy that has expired.
                 policies[path] = values.policy(self._browser.get(path))
         return {"policies": policies} if policies else {"absent": "it has expired"}
-
-
-def _similar(name: str, known: t.Sequence[str]) -> str:
-    return _question(difflib.get_close_matches(name, known, cutoff=0.75))
 
 
 def _question(names: t.Sequence[str]) -> str:
     return f"did you mean {' or '.join(names)}?" if names else ""
 
 
-def extract(order: Order, found: dict[str, t.Any]) -> None:
-    """Add the `items` of `order.task` to `found`, encrypted with its `key`."""
-    with inside.restored(order, found) as server:
+def extract(order: Order, report: dict[str, t.Any]) -> None:
+    """Add the `items` of `order.task` to `report`, encrypted with its `key`."""
+    with inside.restored(order, report) as server:
         Browser(server.api).lift_rate_limits()
         Browser(server.api).disable_audit()
         extractor = Extractor(server.api)
-        found["result"] = transfer.encrypt(
-            order.task["key"], {item: extractor.find(item) for item in order.task["items"]}
-        )
+        contents = {item: extractor.find(item) for item in order.task["items"]}
+        report["result"] = transfer.encrypt(order.task["key"], contents)
 
 
 def main() -> None:

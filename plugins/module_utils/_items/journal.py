@@ -33,7 +33,8 @@ class Journal:
         self.unfinished: t.AbstractSet[str] = frozenset()
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             stored = json.loads(self.path.read_text(encoding="utf-8"))
-            self.before, self.unfinished = int(stored["before"]), frozenset(stored["unfinished"])
+            self.before = int(stored["before"])
+            self.unfinished = frozenset(stored["unfinished"])
 
     def begin(self, before: int, unfinished: t.Iterable[str]) -> None:
         """Write the record, or raise OSError."""

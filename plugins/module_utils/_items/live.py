@@ -18,18 +18,21 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Unrea
 from ansible_collections.holdfast.raft.plugins.module_utils._items import values
 
 CONNECTIONS = 8
-PATIENCE_S, PAUSE_S = 60.0, 0.25
-PASSING = (0, 307, 429, 502, 503, 504)  # 0 stands for no response.
+PATIENCE_S = 60.0
+PAUSE_S = 0.25
+TRANSIENT_STATUSES = (0, 307, 429, 502, 503, 504)  # 0 stands for no response.
 # With the status 500.
 LOST_LEADERSHIP = ("leader", "active node", "not active", "context canceled", "read-only", "readonly")
 T = t.TypeVar("T")
 
 
-class Live:
+class LiveCluster:
     """The running cluster. Requests raise ApiError, or Unreachable if it has had no leader for a minute."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self._cluster, self._local, self._lock = cluster, threading.local(), threading.Lock()
+        self._cluster = cluster
+        self._local = threading.local()
+        self._lock = threading.Lock()
 
     @property
     def leader(self) -> Client:
@@ -39,33 +42,36 @@ class Live:
     def read(self, path: str, query: str = "") -> values.Fields | None:
         """Return the data at `path`, or None if nothing is there."""
         content = self._send("GET", _kv.quoted(path) + query, None)
-        return values.parse(content).get("data") or {} if content else None
+        if not content:
+            return None
+        return values.parse(content).get("data") or {}
 
     def write(self, path: str, body: str | values.Fields) -> None:
         """Write JSON text or fields. The request is repeated if its response is lost."""
-        self._send("PUT", _kv.quoted(path), (body if isinstance(body, str) else values.text(body)).encode())
+        text = body if isinstance(body, str) else values.text(body)
+        self._send("PUT", _kv.quoted(path), text.encode())
 
-    def each(self, things: t.Sequence[T], work: t.Callable[[T], None], done: t.Callable[[int], None]) -> None:
-        """Call `work` for all things in parallel, and `done` with the number that are begun.
+    def each(self, items: t.Sequence[T], work: t.Callable[[T], None], progress: t.Callable[[int], None]) -> None:
+        """Call `work` for all items in parallel, and `progress` with the number that are begun.
 
         The first error ends it.
         """
-        pending = enumerate(things)
+        pending = enumerate(items)
         errors: list[Exception] = []
 
         def run() -> None:
             try:
-                for number, thing in pending:
+                for number, item in pending:
                     if errors:
                         break
-                    done(number)
-                    work(thing)
+                    progress(number)
+                    work(item)
             except Exception as exc:
                 errors.append(exc)
             finally:
                 self._disconnect()
 
-        threads = [threading.Thread(target=run, daemon=True) for _thing in things[:CONNECTIONS]]
+        threads = [threading.Thread(target=run, daemon=True) for _item in items[:CONNECTIONS]]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -76,7 +82,8 @@ class Live:
     def _send(self, method: str, target: str, body: bytes | None) -> bytes:
         deadline = time.monotonic() + PATIENCE_S
         while True:
-            status, content = 0, b""
+            status = 0
+            content = b""
             with contextlib.suppress(Unreachable):
                 if not hasattr(self._local, "connection"):
                     self._local.connection = BulkConnection(self.leader.url, self._cluster.settings)
@@ -86,13 +93,12 @@ class Live:
             if status == 404 and method == "GET":
                 return b""
             error = error_of(status, target, content)
-            passes = (
-                status in PASSING
-                or _kv.is_upgrading(error)
-                or (status == 500 and any(map(error.says, LOST_LEADERSHIP)))
-            )
-            if not passes or time.monotonic() >= deadline:
-                raise error if status else Unreachable(f"no leader answers the request for {target}")
+            lost_leadership = status == 500 and any(map(error.says, LOST_LEADERSHIP))
+            is_transient = status in TRANSIENT_STATUSES or _kv.is_upgrading(error) or lost_leadership
+            if not is_transient or time.monotonic() >= deadline:
+                if status:
+                    raise error
+                raise Unreachable(f"no leader answers the request for {target}")
             self._disconnect()
             time.sleep(PAUSE_S)
 

@@ -27,22 +27,22 @@ class Wanted:
     targets: t.Mapping[str, str]
 
     @classmethod
-    def parse(cls, given: object, to: str = "") -> Wanted:
+    def parse(cls, raw_items: object, to: str = "") -> Wanted:
         """Read holdfast_items, which is a list or text with commas, and holdfast_items_to.
 
         Raise RaftError if they are invalid.
         """
-        if isinstance(given, str) and given.lstrip().startswith("["):
+        if isinstance(raw_items, str) and raw_items.lstrip().startswith("["):
             raise RaftError(
                 "holdfast_items is text, because -e NAME=VALUE takes no list. Separate the items with commas, without "
                 "brackets"
             )
-        listed = (
-            [part.strip() for part in re.split(r"[,\n]", given) if part.strip()] if isinstance(given, str) else given
-        )
-        if not listed or not isinstance(listed, list):
+        names = raw_items
+        if isinstance(raw_items, str):
+            names = [part.strip() for part in re.split(r"[,\n]", raw_items) if part.strip()]
+        if not names or not isinstance(names, list):
             raise RaftError(f"holdfast_items must list what to recover, such as {EXAMPLES}")
-        items = list(dict.fromkeys(_path(item, "holdfast_items") for item in listed))
+        items = list(dict.fromkeys(_path(item, "holdfast_items") for item in names))
         if not to.strip():
             return cls({item: item for item in items})
         to = _path(to.strip(), "holdfast_items_to")
@@ -57,7 +57,10 @@ class Wanted:
             raise RaftError(
                 f"holdfast_items_to must be a folder for a folder or for several items; did you mean {to}/?"
             )
-        targets = {item: to + item[item.rstrip("/").rfind("/") + 1 :] for item in items}
+        targets = {}
+        for item in items:
+            name_start = item.rstrip("/").rfind("/") + 1
+            targets[item] = to + item[name_start:]
         if len(set(targets.values())) < len(targets):
             raise RaftError(f"two of holdfast_items would have the same name in {to}. Use a run for each")
         return cls(targets)
@@ -67,10 +70,10 @@ class Wanted:
         return self.targets[item] + name[len(item) :]
 
 
-def _path(given: object, variable: str) -> str:
-    path = re.sub(r"^sys/policy/", POLICIES, given.lstrip("/")) if isinstance(given, str) else ""
+def _path(raw_path: object, variable: str) -> str:
+    path = re.sub(r"^sys/policy/", POLICIES, raw_path.lstrip("/")) if isinstance(raw_path, str) else ""
     if not path or {".", ".."} & set(path.split("/")) or not path.isprintable():
-        raise RaftError(f"{variable} takes paths such as {EXAMPLES}, not {given!r}")
+        raise RaftError(f"{variable} takes paths such as {EXAMPLES}, not {raw_path!r}")
     if path.startswith(POLICIES):
         return path.lower()  # As the servers do.
     if path.split("/")[0] in ("sys", "auth", "identity", "cubbyhole"):
@@ -80,11 +83,11 @@ def _path(given: object, variable: str) -> str:
     return path
 
 
-def parse_time(given: str) -> int:
+def parse_time(timestamp: str) -> int:
     """Return holdfast_items_before as a Unix time, or 0 if it is empty. A time without a zone is in UTC."""
-    if not given.strip():
+    if not timestamp.strip():
         return 0
-    text = re.sub(r" ?(Z|UTC)$", "+00:00", given.strip())
+    text = re.sub(r" ?(Z|UTC)$", "+00:00", timestamp.strip())
     text = re.sub(r"(?<=[T ]\d\d)\.(?=\d\d(?!\d))", ":", text)  # Python reads 14.30 as 0.3 seconds after 14:00.
     try:
         if re.search(r"[T ]\d\d[.,]", text):
@@ -92,11 +95,16 @@ def parse_time(given: str) -> int:
         moment = datetime.datetime.fromisoformat(text)
     except ValueError:
         raise RaftError(
-            f"holdfast_items_before must be a time such as 2026-03-01T14:30Z or 2026-03-01T15:30+01:00, not {given}"
+            f"holdfast_items_before must be a time such as 2026-03-01T14:30Z or 2026-03-01T15:30+01:00, not {timestamp}"
         ) from None
-    return max(1, int(moment.replace(tzinfo=moment.tzinfo or datetime.timezone.utc).timestamp()))
+    if moment.tzinfo is None:
+        moment = moment.replace(tzinfo=datetime.timezone.utc)
+    return max(1, int(moment.timestamp()))
 
 
 def mount_of(mounts: t.Iterable[str], path: str) -> str:
     """Return the mount that `path` is or is in, or an empty string."""
-    return next((mount for mount in mounts if path.startswith(mount)), "")
+    for mount in mounts:
+        if path.startswith(mount):
+            return mount
+    return ""

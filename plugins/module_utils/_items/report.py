@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items.objects impor
     DIFFERENT,
     EQUAL,
     MISSING,
-    Object,
+    Recoverable,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
@@ -23,13 +23,12 @@ STATES = (MISSING, DELETED, DIFFERENT, EQUAL)
 MAX_LINES = 1000  # For each item and state. A line with a note is always shown.
 
 
-def counts(objects: t.Sequence[Object]) -> dict[str, int]:
-    found = collections.Counter(one.state for one in objects)
-    return {
-        **{state: found[state] for state in STATES},
-        "recovered": sum(one.is_written for one in objects),
-        "conflicts": sum(one.has_conflict for one in objects),
-    }
+def counts(objects: t.Sequence[Recoverable]) -> dict[str, int]:
+    states = collections.Counter(recoverable.state for recoverable in objects)
+    totals = {state: states[state] for state in STATES}
+    totals["recovered"] = sum(recoverable.is_written for recoverable in objects)
+    totals["conflicts"] = sum(recoverable.has_conflict for recoverable in objects)
+    return totals
 
 
 def time_limit(before: int) -> str:
@@ -37,14 +36,19 @@ def time_limit(before: int) -> str:
     return time.strftime("Only snapshots from before %Y-%m-%d %H:%M:%S UTC were searched", time.gmtime(before))
 
 
-def item_lines(objects: t.Sequence[Object], deleted: t.Sequence[str], overwrite: bool) -> list[str]:
+def item_lines(objects: t.Sequence[Recoverable], deleted: t.Sequence[str], overwrite: bool) -> list[str]:
     """Return the lines for the objects of one item. `deleted` names its secrets that the snapshot has as deleted."""
     lines = []
     for state in STATES:
-        own = [one for one in objects if one.state == state]
-        shown = [one for index, one in enumerate(own) if index < MAX_LINES or one.notes or one.has_conflict]
-        lines += [f"  {state}: {one.name}{_remark(one, overwrite)}" for one in shown]
-        lines += [f"  {state}: {len(own) - len(shown)} more"] if len(own) > len(shown) else []
+        in_state = [recoverable for recoverable in objects if recoverable.state == state]
+        omitted_count = 0
+        for index, recoverable in enumerate(in_state):
+            if index < MAX_LINES or recoverable.notes or recoverable.has_conflict:
+                lines.append(f"  {state}: {recoverable.name}{_remark(recoverable, overwrite)}")
+            else:
+                omitted_count += 1
+        if omitted_count:
+            lines.append(f"  {state}: {omitted_count} more")
     if deleted:
         lines.append(
             f"  left out, because they were already deleted in this snapshot: {shortened(sorted(deleted), MAX_LINES)}"
@@ -52,22 +56,22 @@ def item_lines(objects: t.Sequence[Object], deleted: t.Sequence[str], overwrite:
     return [line if line.isprintable() else repr(line)[1:-1] for line in lines]
 
 
-def _remark(one: Object, overwrite: bool) -> str:
-    if one.has_conflict:
+def _remark(recoverable: Recoverable, overwrite: bool) -> str:
+    if recoverable.has_conflict:
         outcome = "left alone, because it changed during this run"
-    elif one.is_due(overwrite):
-        outcome = "recovered" if one.is_written else "would be recovered"
+    elif recoverable.is_due(overwrite):
+        outcome = "recovered" if recoverable.is_written else "would be recovered"
     else:
-        outcome = "left alone" if one.state == DIFFERENT else ""
-    remark = "; ".join(filter(None, [outcome, *one.notes]))
+        outcome = "left alone" if recoverable.state == DIFFERENT else ""
+    remark = "; ".join(filter(None, [outcome, *recoverable.notes]))
     return f" ({remark})" if remark else ""
 
 
-def summary(objects: t.Sequence[Object], overwrite: bool, older_may_help: bool) -> list[str]:
+def summary(objects: t.Sequence[Recoverable], overwrite: bool, older_may_help: bool) -> list[str]:
     """Return the totals and the next steps."""
-    found = counts(objects)
-    lines = [", ".join(f"{number} {name}" for name, number in found.items() if number or name == "recovered")]
-    if found[DIFFERENT] and not overwrite:
+    totals = counts(objects)
+    lines = [", ".join(f"{number} {name}" for name, number in totals.items() if number or name == "recovered")]
+    if totals[DIFFERENT] and not overwrite:
         lines.append(
             "To replace what is different, set holdfast_items_overwrite=true. To copy it elsewhere, set "
             "holdfast_items_to"

@@ -2,11 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Encryption of the values on their way from the sandbox to the controller, because Ansible logs a command's output
-with -vvv.
+"""Encryption of the values on their way from the sandbox to the controller.
 
-Hosts have only Python's standard library, so the key stream comes from SHAKE-256. The connection protects against
-changes.
+It is needed because Ansible logs a command's output with -vvv. Hosts have only Python's standard library, so the key
+stream comes from SHAKE-256. The connection protects against changes.
 """
 
 from __future__ import annotations
@@ -25,11 +24,13 @@ def new_key() -> str:
 
 
 def encrypt(key: str, message: t.Any) -> str:
-    return base64.b64encode(_apply(key, zlib.compress(json.dumps(message).encode(), 1))).decode()
+    compressed = zlib.compress(json.dumps(message).encode(), 1)
+    return base64.b64encode(_apply(key, compressed)).decode()
 
 
 def decrypt(key: str, encrypted: str) -> t.Any:
-    return json.loads(zlib.decompress(_apply(key, base64.b64decode(encrypted))))
+    compressed = _apply(key, base64.b64decode(encrypted))
+    return json.loads(zlib.decompress(compressed))
 
 
 def _apply(key: str, content: bytes) -> bytes:

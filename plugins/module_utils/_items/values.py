@@ -23,9 +23,13 @@ class Digits(str):
     __slots__ = ()
 
 
-_DECODER = json.JSONDecoder(
-    parse_float=Digits, parse_int=lambda text: int(text) if len(text) < 19 and text != "-0" else Digits(text)
-)
+def _parse_integer(digits: str) -> int | Digits:
+    if len(digits) < 19 and digits != "-0":
+        return int(digits)
+    return Digits(digits)
+
+
+_DECODER = json.JSONDecoder(parse_float=Digits, parse_int=_parse_integer)
 
 
 def parse(content: bytes | str) -> t.Any:
@@ -36,23 +40,30 @@ def parse(content: bytes | str) -> t.Any:
 def text(value: t.Any) -> str:
     """Encode a result of `parse`. Equal values give equal text."""
     if isinstance(value, dict):
-        keys = sorted(value)
-        return "{" + ",".join(map("{}:{}".format, map(json.dumps, keys), map(text, map(value.get, keys)))) + "}"
+        members = []
+        for key in sorted(value):
+            encoded = text(value[key])
+            members.append(f"{json.dumps(key)}:{encoded}")
+        return "{" + ",".join(members) + "}"
     if isinstance(value, list):
         return "[" + ",".join(map(text, value)) + "]"
     return str(value) if isinstance(value, Digits) else json.dumps(value)
 
 
-def differing_keys(one: str, other: str) -> list[str]:
+def differing_keys(first_secret: str, second_secret: str) -> list[str]:
     """Return the names of the keys in which two secrets differ."""
-    first, second = ({key: text(value) for key, value in (parse(side) or {}).items()} for side in (one, other))
+    first = _texts_by_key(first_secret)
+    second = _texts_by_key(second_secret)
     return sorted(key for key in {*first, *second} if first.get(key) != second.get(key))
 
 
+def _texts_by_key(secret: str) -> dict[str, str]:
+    fields = parse(secret) or {}
+    return {key: text(value) for key, value in fields.items()}
+
+
 def settings(data: t.Mapping[str, t.Any]) -> Fields:
-    """Return the writable fields of a secret's metadata, or of a mount's KV configuration, that are not at their
-    defaults.
-    """
+    """Return the writable, non-default fields of a secret's metadata or of a mount's KV configuration."""
     return {name: data[name] for name in SETTINGS if data.get(name) not in DEFAULTS}
 
 
@@ -63,13 +74,15 @@ def policy(data: t.Mapping[str, t.Any]) -> Fields:
 
 def changes(actual: t.Mapping[str, t.Any], wanted: t.Mapping[str, t.Any]) -> Fields:
     """Return the fields to write so that `actual` becomes `wanted`. One that `wanted` lacks is reset."""
-    reset = {
-        name: "0s" if name == "delete_version_after" else type(value)()
-        for name, value in actual.items()
-        if value not in DEFAULTS
-    }
-    return {
-        name: value
-        for name, value in sorted({**reset, **wanted}.items())
-        if value != actual.get(name) and not (value in DEFAULTS and actual.get(name) in DEFAULTS)
-    }
+    target = {}
+    for name, value in actual.items():
+        if value not in DEFAULTS:
+            target[name] = "0s" if name == "delete_version_after" else type(value)()
+    target.update(wanted)
+
+    changed = {}
+    for name, value in sorted(target.items()):
+        both_are_default = value in DEFAULTS and actual.get(name) in DEFAULTS
+        if value != actual.get(name) and not both_are_default:
+            changed[name] = value
+    return changed

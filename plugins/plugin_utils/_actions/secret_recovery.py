@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts impor
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
 from ansible_collections.holdfast.raft.plugins.module_utils._items import report
 from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import Live
+from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
 from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import MISSING
 from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
@@ -43,7 +43,7 @@ class RecoveryTask:
         self._report = progress
         self._has_written = False
 
-    def recover(self, live: Live) -> Values:
+    def recover(self, live: LiveCluster) -> Values:
         """Recover holdfast_items, and return the task's result."""
         variables = self._variables
         wanted = Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))

@@ -26,7 +26,10 @@ SAVED_AT = 1000
 
 
 class Cluster:
-    """A stand-in for Live. `meanwhile` is what another client writes between the comparison and the first write."""
+    """A stand-in for LiveCluster.
+
+    `meanwhile` is what another client writes between the comparison and the first write.
+    """
 
     def __init__(self, home):
         self.home = home
