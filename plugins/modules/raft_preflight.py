@@ -233,7 +233,7 @@ initialized:
   type: bool
   sample: true
 has_leader:
-  description: Whether one of the servers is the leader.
+  description: Whether the cluster has a leader that responds.
   returned: success
   type: bool
   sample: true
@@ -583,7 +583,7 @@ class PlannedRun:
             "changed": False,
             "initialized": work.initialized,
             "settled": preflight_checks.is_settled(work, self.hosts, self.observed),
-            "has_leader": any(node.is_leader for node in nodes),
+            "has_leader": self.observed.view is not None or any(node.is_leader for node in nodes),
             "versions": sorted(versions),
             "certificates_due": self.certificates_due,
             "restarting": _names(preflight_checks.leader_last(work.restarting, self.observed)),

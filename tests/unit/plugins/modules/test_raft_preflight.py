@@ -24,6 +24,17 @@ def test_a_pending_change_is_allowed_with_the_keys(build: Build) -> None:
     assert (result["shares"], result["token"], result["changed"]) == (True, True, False)
 
 
+def test_a_leader_outside_the_inventory_can_save_a_snapshot(build: Build) -> None:
+    del build.hosts["n1"]
+    assert build.run()["has_leader"]
+    for node in build.lab.nodes.values():
+        node.stop()
+    for host in build.hosts.values():
+        host["running"] = False
+    result = build.run()
+    assert (result["has_leader"], result["versions"]) == (False, [])
+
+
 def test_audit_devices_wait_until_the_upgrade_is_finished(build: Build) -> None:
     """Otherwise the first server would restart and stay sealed."""
     build.options["audit"] = True
